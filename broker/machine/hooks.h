@@ -9,7 +9,7 @@
 
 struct message;
 
-/* Empty state for a new machine, which the add-on's row in the table of state kinds closes. */
+/* Create an add-on's empty state for a new machine. The add-on's row in state_kinds.c closes it. */
 struct lite_state *lite_open(void);
 struct pack_table *pack_table_open(void);
 struct machine_backup *backup_open(void);
@@ -17,54 +17,64 @@ struct mirror *mirror_open(void);
 
 /* --- Mirror ------------------------------------------------------------------------------- */
 
-/* How far a broker group has given way to another group's mirror of it. */
+/* How far this broker group has stepped aside for another group that mirrors it. */
 enum mirror_fence {
     FENCE_NONE = 0,
-    FENCE_FENCED = 1,   /* It takes no writes. */
-    FENCE_REPLACED = 2, /* It takes no writes, and has left the routes. */
+    FENCE_FENCED = 1,   /* The broker group rejects writes. */
+    FENCE_REPLACED = 2, /* The broker group rejects writes, and has left the routes. */
 };
 
-/* Where a broker group stands in a migration or between two sites. All members are zero for a group
- * that was never a mirror or the source of one. */
+/* A broker group's role in a migration or in replication between two sites. All members are zero
+ * for a group that was never a mirror or the source of one. */
 struct mirror_standing {
     enum mirror_phase phase;
     enum mirror_fence fence;
     bool has_mirrored;
-    bool standby;         /* It follows its source's log, or has taken that log over. */
-    bool hidden;          /* It stays out of all routes. */
-    bool switched;        /* It has taken its source's place, and the mirror is not finished yet. */
-    uint64_t switched_ms; /* The log's time when it took the source's place. */
-    uint64_t import_end;  /* Messages below this position have the source's store times. */
-    uint64_t carried_half_end; /* Half messages below this half offset came from the source. */
-    uint64_t version_floor;    /* Added to its term when it registers, to outrank the source. */
-    /* Both are borrowed until the next apply. */
-    struct slice source;   /* For mirror_origin_decode(). It holds a secret. */
+    bool standby;  /* The group follows its source's log, or has taken that log over. */
+    bool hidden;   /* The group stays out of all routes. */
+    bool switched; /* The group has taken its source's place, but the mirror is not finished. */
+    uint64_t switched_ms; /* The log time at which the group took its source's place. */
+    /* Messages below this position keep the store times of the mirror's source. */
+    uint64_t import_end;
+    /* Half messages below this half offset were copied from the mirror's source. */
+    uint64_t carried_half_end;
+    /* Added to the group's term when it registers with nameservers, so that it outranks its
+     * source. */
+    uint64_t version_floor;
+    /* `source` and `displace` are borrowed until the next apply. */
+    struct slice source;   /* The encoded source, for mirror_origin_decode(). Contains a secret. */
     struct slice displace; /* The source's client addresses, separated by semicolons. */
 };
 
 struct mirror_standing mirror_standing(const struct machine *machine);
 
-/* True for a standby before its switch, whose members hold the source's log beside their own. */
+/* True for a standby group that has not taken over yet. Its members then hold a copy of the
+ * source's log beside their own log. */
 static inline bool standing_follows_log(struct mirror_standing standing)
 {
     return standing.standby && mirror_phase_is_passive(standing.phase);
 }
 
-/* STATUS_OK if apply accepts clients' writes. Otherwise STATUS_MIRRORING or STATUS_FENCED. */
+/* Returns STATUS_OK if apply accepts clients' writes, and otherwise STATUS_MIRRORING or
+ * STATUS_FENCED. */
 enum status machine_gate(const struct machine *machine);
-/* The same for one type of operation, since some pass a closed gate. */
+/* Like machine_gate(), but for one type of operation, because a mirror or a fenced group still
+ * accepts some types. */
 enum status mirror_gate(const struct machine *machine, enum operation_type type);
 
 /* --- Backup ------------------------------------------------------------------------------- */
 
 /* How much of the log the archive holds. All members are zero without a backup. */
 struct backup_progress {
-    uint64_t lineage;    /* Names the group's folder in the archive. */
-    bool exclusive;      /* The leader has checked that no clone of the group writes there. */
-    uint64_t position;   /* The log is archived up to here. */
-    bool behind;         /* A change waits for its upload. */
-    uint64_t behind_ms;  /* The log's time since which it has waited. */
-    uint64_t refill_end; /* Messages below this position may be restored ones, with old times. */
+    uint64_t lineage; /* The id that names the broker group's folder in the archive. */
+    /* The leader has checked that no clone of the group writes to the same archive folder. */
+    bool exclusive;
+    uint64_t position;  /* The log is archived up to this position. */
+    bool behind;        /* The log has a change that is not uploaded yet. */
+    uint64_t behind_ms; /* The log time since which a change has waited for its upload. */
+    /* Messages below this position may have been restored from a backup, with their old store
+     * times. */
+    uint64_t refill_end;
 };
 
 struct backup_progress machine_backup_progress(const struct machine *machine);
@@ -73,20 +83,22 @@ void backup_note_operation(struct machine *machine, enum operation_type type);
 
 /* --- Tiering ------------------------------------------------------------------------------ */
 
-/* False for every id in a group that has never packed messages. */
+/* True if the state records a pack with this id. Always false in a group that has never packed
+ * messages. */
 bool machine_has_pack(const struct machine *machine, uint64_t id);
-/* Stores history_state.lmq_horizon after a change. It shares a row with the numbers of packs. */
+/* Stores history_state.lmq_horizon after a change. The add-on writes it, because it shares a row
+ * with the pack counters. */
 void history_head_write(struct machine *machine);
 
 /* --- Lite topics and LMQs ----------------------------------------------------------------- */
 
-/* Both are false in a group without lite topics and LMQs. A cursor is a consumer group's offset in
- * one of them. */
+/* Both return false in a broker group without lite topics and LMQs. A cursor is a consumer group's
+ * offset in a lite topic or LMQ. */
 bool lite_has_cursors(const struct machine *machine);
 bool lite_has_lmqs(const struct machine *machine);
 
-/* A delayed message at `position` may name LMQs, which it enters when it fires into `offset`. These
- * do nothing for any other message. */
+/* A delayed message may name LMQs, which it enters when it fires. These functions track such a
+ * message by its `position`, and do nothing for any other message. */
 void lmq_delayed_add(struct machine *machine, const struct topic *topic,
                      const struct message *message, uint64_t position);
 void lmq_delayed_foresee(const struct machine *machine, uint64_t topic_id, uint64_t position);

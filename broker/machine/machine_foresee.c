@@ -11,7 +11,8 @@ void foresee_nothing(const struct machine *machine, const struct operation *oper
     (void)operation;
 }
 
-/* A message that pins a segment may be waiting too. */
+/* Requests the rows for RELOCATE_PINNED. A message that pins a segment may also be a waiting
+ * delayed message, so both kinds of row are read. */
 void pinned_foresee(const struct machine *machine, const struct operation *operation)
 {
     pin_foresee(machine, operation);
@@ -29,7 +30,8 @@ void revoke_foresee(const struct machine *machine, const struct operation *opera
 #define FORESEE(name, number, member, purpose, rules, apply, foresee, ...) [number] = (foresee),
 static foresee_cb *const foresees[] = {OPERATION_TABLE(FORESEE, FORESEE)};
 
-/* An ITEM that may delete a consumer group is turned into that deletion. */
+/* Requests the rows for an operation that may end all deliveries of a consumer group. An ITEM that
+ * may delete a consumer group is treated as a GROUP_DELETE. */
 static void returns_foresee(const struct machine *machine, struct operation *operation,
                             uint32_t ended)
 {
@@ -66,7 +68,8 @@ static void messages_foresee(const struct machine *machine, struct slice rest, b
     }
 }
 
-/* Every new message passes the windows and the recalls. */
+/* Requests the rows that apply reads for each new message, to check it against the deduplication
+ * windows and the recalled timers. */
 static void arrivals_foresee(const struct machine *machine, struct entry_reader reader,
                              struct operation *operation)
 {
@@ -100,7 +103,7 @@ enum status machine_foresee(struct machine *machine, struct slice payload,
     if (machine->expiring.count > 0) {
         arrivals_foresee(machine, reader, &operation);
     }
-    uint32_t ended = 0; // No more deliveries than these have ended before an operation.
+    uint32_t ended = 0; // An upper bound on the deliveries that the entry's earlier operations end.
     while (entry_reader_find_if(&reader, reads_paged_rows, &operation)) {
         if (operation_has(operation.type, TRAIT_RETURNS_POPS)) {
             returns_foresee(machine, &operation, ended);

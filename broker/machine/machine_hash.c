@@ -1,7 +1,8 @@
 /* The part of the state hash that reads the store.
  *
- * Only paged rows need a snapshot: stored index entries, key runs and queue ends never change. They
- * are only deleted, by a CUT or a DISCARD or with their topic, which state_hash_end() detects. */
+ * Only paged rows need a snapshot, because stored queue index entries, key index entries and queue
+ * ends never change. They can only be deleted, by a CUT, a DISCARD or their topic's deletion, and
+ * state_hash_end() detects that. */
 #include "broker/machine/machine_internal.h"
 
 #include <stdlib.h>
@@ -9,19 +10,20 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-enum { ENTRIES_PER_LINK = 256 }; /* Of a queue's hash chain. */
+/* A queue's index is hashed as a chain, this many entries at a time. */
+enum { ENTRIES_PER_LINK = 256 };
 
 struct queue_capture {
-    struct index_place first; /* In the log. */
+    struct index_place first; /* The queue's first index entry whose message is in the log. */
     int64_t offset_first;
     int64_t offset_next;
     uint64_t grew_segment;
-    struct index_chunk tail; /* What the store may not have yet. */
+    struct index_chunk tail; /* The newest index entries, which the store may not have yet. */
 };
 
 struct segment_capture {
     uint64_t number;
-    uint32_t stored_ends; /* To be read and appended to `value`. */
+    uint32_t stored_ends; /* How many queue ends to read from the store and append to `value`. */
     struct buf value;
 };
 

@@ -1,5 +1,6 @@
-/* The words for one row in the table of state kinds (state_kind.h). An answer either runs a
- * function, or says why the event needs none. Only files that define such rows include this. */
+/* The macros for writing one row of the table of state kinds (state_kind.h). For each event, a row
+ * either names a function to run or says why none is needed. Only files that define such rows
+ * include this header. */
 #ifndef BROKER_MACHINE_STATE_ANSWERS_H
 #define BROKER_MACHINE_STATE_ANSWERS_H
 
@@ -35,7 +36,8 @@
 #define BELOW_HORIZON "Readers skip what lies below the topic's horizon, until a sweep removes it."
 #define SWEPT "Its runs are dead, and the leader's RUN_SWEEP forgets them."
 
-/* Fourteen answers, none of them twice, are one for every event. */
+/* KIND takes exactly 14 answers, and naming an event twice is a compile error, so every row answers
+ * every event. */
 #pragma GCC diagnostic error "-Woverride-init"
 #define KIND(name, a, b, c, d, e, f, g, h, i, j, k, l, m, n) \
     const struct state_kind state_kind_##name = {a, b, c, d, e, f, g, h, i, j, k, l, m, n};

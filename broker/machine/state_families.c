@@ -1,4 +1,5 @@
-/* Which kind of state owns each family of keys, and how a start loads it. */
+/* Says which kind of state owns each family of keys in the store, and how startup loads that
+ * family. */
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/machine_item.h"
@@ -28,7 +29,8 @@ static enum status head_load(struct machine *machine, struct slice key, struct s
     return key.size == 1 ? timer_index_load(machine, value) : expiring_load(machine, key, value);
 }
 
-/* In the order in which they refer to each other. The others are read when they are needed. */
+/* Startup loads the LOADED families in this order, so that a row's references are loaded before it.
+ * The UNLOADED families are read when they are needed. */
 // clang-format off
 #define FAMILIES(LOADED, UNLOADED)                                                                 \
     LOADED(SEGMENT, LOG, "a segment of the log", segment_load)                                     \

@@ -1,5 +1,5 @@
-/* The registry of state_kind.h: what each event does to each kind of the trunk's state. Each add-on
- * defines its own rows. */
+/* The table that state_kind.h describes: what each event does to each kind of the trunk's state.
+ * Each add-on defines its own rows. */
 #include "broker/machine/consumers/forks.h"
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/machine_internal.h"
@@ -121,7 +121,8 @@ KIND(TRANSACTIONS,
     .hash = RUNS(transactions_hash),
     .close = RUNS(transactions_close),
     .entry_ended = RUNS(transactions_forget),
-    .topic_deleted = RUNS(transactions_topic_deleted), /* Open ones wait for its name. */
+    /* Open transactions stay, and wait for a new topic of that name. */
+    .topic_deleted = RUNS(transactions_topic_deleted),
     .topic_grown = RUNS(transactions_topic_created),
     .front_deleted = KEEPS(HIDDEN),
     .log_trimmed = KEEPS("Pending ones hold the log, and CUT rolls back expired ones."),
@@ -132,7 +133,7 @@ KIND(TRANSACTIONS,
     .carry = RUNS(carry_message),
     .remains = RUNS(transactions_remain))
 
-/* The history of commits, granted claims, and the other broker groups. */
+/* The state for claims across broker groups: past commits, granted claims, and the other groups. */
 KIND(CLAIMS,
     .checkpoint = RUNS(claims_checkpoint),
     .hash = RUNS(claims_hash),
@@ -149,7 +150,7 @@ KIND(CLAIMS,
     .carry = KEEPS("IMPORT notes the commits that it copies."),
     .remains = KEEPS(NO_MESSAGE))
 
-/* Records of outcomes, and the identity rule. */
+/* Contradicted and unconfirmed transaction outcomes, and the identity rule (identity.h). */
 KIND(CONTRADICTIONS,
     .checkpoint = RUNS(review_checkpoint),
     .hash = RUNS(review_hash),
@@ -158,7 +159,7 @@ KIND(CONTRADICTIONS,
     .topic_deleted = KEEPS("An operator has yet to see it."),
     .topic_grown = KEEPS("RESEND looks for the topic."),
     .front_deleted = KEEPS("It has a copy of its message."),
-    .log_trimmed = RUNS(records_cut), /* Open ones stay. */
+    .log_trimmed = RUNS(records_cut), /* Keeps the contradictions that are still open. */
     .offset_reset = KEEPS(NO_GROUP),
     .progress_deleted = KEEPS(NO_GROUP),
     .group_deleted = KEEPS(NO_GROUP),
@@ -166,7 +167,7 @@ KIND(CONTRADICTIONS,
     .carry = KEEPS("They stay in the source's list."),
     .remains = RUNS(contradictions_remain))
 
-/* Delayed messages, parked or not, and the index of timers. */
+/* Delayed messages, in the log or moved into the store, and the index of timers by key. */
 KIND(DELAYS,
     .checkpoint = RUNS(delays_checkpoint),
     .hash = RUNS(delays_hash),
@@ -183,7 +184,7 @@ KIND(DELAYS,
     .carry = RUNS(carry_message),
     .remains = RUNS(delays_remain))
 
-/* Deduplication windows, and the bans of recalls. */
+/* Deduplication windows, and the bans on late copies of recalled timers. */
 KIND(WINDOWS,
     .checkpoint = RUNS(windows_checkpoint),
     .hash = RUNS(windows_hash),
@@ -302,13 +303,15 @@ KIND(GROUPS,
     .carry = KEEPS(AS_METADATA),
     .remains = KEEPS(NO_MESSAGE))
 
-/* What the cluster record shares: stamps, readers, settings and quotas; and forks' watches. */
+/* The items of items.h: what the cluster record shares, such as settings and quotas, and the
+ * watches that follow a fork. */
 KIND(ITEMS,
     .checkpoint = RUNS(items_checkpoint),
     .hash = RUNS(items_hash),
     .close = RUNS(items_close),
     .entry_ended = KEEPS(NO_EXPIRY),
-    .topic_deleted = DROPS(fork_topic_deleted), /* items_follow() does the rest. */
+    /* items_follow() updates the topic's other items. */
+    .topic_deleted = DROPS(fork_topic_deleted),
     .topic_grown = RUNS(fork_topic_grown),
     .front_deleted = KEEPS(NO_QUEUE),
     .log_trimmed = KEEPS(NO_LOG),
@@ -336,7 +339,7 @@ KIND(QUEUES,
     .carry = KEEPS("IMPORT copies the messages."),
     .remains = KEEPS(IN_STEPS))
 
-/* The index by key. */
+/* The index of messages by key. */
 KIND(KEYS,
     .checkpoint = RUNS(keys_freeze),
     .hash = RUNS(keys_hash),
@@ -353,7 +356,7 @@ KIND(KEYS,
     .carry = KEEPS("IMPORT indexes the messages."),
     .remains = KEEPS(NO_MESSAGE))
 
-/* The results of numbered operations. */
+/* The results of operations with a serial number, kept for repeats. */
 KIND(SENDERS,
     .checkpoint = RUNS(senders_checkpoint),
     .hash = RUNS(senders_hash),
@@ -370,7 +373,7 @@ KIND(SENDERS,
     .carry = KEEPS("A repeat of a send to the source is told that its outcome is unknown."),
     .remains = KEEPS(NO_MESSAGE))
 
-/* Segments, relocated bodies, early deletions and the clock's steps. */
+/* Log segments, relocated messages, the count of early deletions, and jumps of the log's time. */
 KIND(LOG,
     .checkpoint = RUNS(log_checkpoint),
     .hash = RUNS(log_hash),

@@ -4,12 +4,14 @@
 
 #include "broker/machine/machine.h"
 
-/* `messages` are retained and not yet consumed. Unacknowledged pops count as not consumed. */
+/* Receives one consumer group's lag in one topic: the messages that are retained and not yet
+ * consumed. A popped message counts as not consumed until it is acknowledged. */
 typedef void backlog_visit(void *context, struct slice group, struct slice topic,
                            uint64_t messages);
 
-/* Visit pairs of group and topic that have offsets anywhere, until about `budget` queues were
- * examined. An empty cursor begins a scan; entries may be applied between steps.
+/* Visits each pair of consumer group and topic that has offsets anywhere in the cluster, until
+ * about `budget` queues have been examined. An empty cursor begins a scan; entries may be applied
+ * between steps.
  *   STATUS_OK       the scan is complete and the cursor is empty
  *   STATUS_PENDING  call again with the same cursor
  *   STATUS_STALE    the next pair was deleted; discard the results, the cursor is empty */
@@ -19,8 +21,9 @@ WARN_UNUSED enum status machine_backlog_scan(const struct machine *machine, stru
 typedef void offset_visit(void *context, struct slice group, struct slice topic, int32_t queue_id,
                           int64_t offset);
 
-/* Visit the offsets of one pair of group and topic, and add the queues that were examined to
- * *queues. Cursor and results are as above; a cursor is a letter, a group, a NUL and a topic. */
+/* Visits the offsets of the next pair of consumer group and topic, and adds the number of queues
+ * examined to *queues. The cursor and the results work as in machine_backlog_scan(). A cursor holds
+ * one letter, the group, a NUL and the topic. */
 WARN_UNUSED enum status machine_offsets_next(const struct machine *machine, struct buf *cursor,
                                              size_t *queues, offset_visit *visit, void *context);
 

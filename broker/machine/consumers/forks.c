@@ -1,7 +1,10 @@
-/* A watch is an ITEM_FORK, whose stamp is the time of the fork and whose sequence number is its id.
- * Its u64 words begin with the id and the end time of the watch that it replaced, or zeros. That of
- * a topic goes on with each queue's end and earliest end, and is empty if the topic has returned.
- * That of the group has no name, covers all other queues, and goes on with the fork's position. */
+/* Stores the watches that follow a fork (fork.h). A watch is an ITEM_FORK whose stamp is the time
+ * of the fork and whose sequence number is the watch's id.
+ *
+ * The value consists of u64 words. The first two are the id and end time of the replaced watch, or
+ * zeros. A topic's watch continues with each queue's end and earliest end; its whole value is empty
+ * if the topic took the name of a deleted one. The broker group's watch has an empty name, covers
+ * all other queues, and continues with the log position of the fork. */
 #include "broker/machine/consumers/forks.h"
 
 #include "broker/machine/consumers/fork.h"
@@ -12,7 +15,8 @@ enum {
     WORD = 8,
     HEAD = 2 * WORD,
     ENDS = 2 * WORD,
-    /* No group stores 2^21 half messages a second, and JavaScript can still hold the number. */
+    /* Each second of time reserves 2^21 half offsets. No group stores half messages that fast, and
+     * the offsets still fit a JavaScript number. */
     HALVES_PER_SECOND_BITS = 21,
 };
 
@@ -96,7 +100,8 @@ static void put_head(const struct machine *machine, const struct item *earlier, 
     buf_put_le64(value, running ? earlier->stamp + FORK_WATCH_MS : 0);
 }
 
-/* Without a watch of its own, the topic was under the group's, from offset 0. */
+/* Starts one topic's watch at the ends of its queues. If the topic had no watch of its own, it was
+ * covered by the broker group's earlier watch, from offset 0. */
 static void fork_topic(struct machine *machine, enum item_kind kind, struct slice name)
 {
     const struct topic *topic = topic_find(machine, name);
@@ -131,7 +136,8 @@ void fork_group(struct machine *machine, uint64_t time_ms)
     watch(machine, slice_text(""), time_ms, buf_slice(&value));
     buf_close(&value);
     items_visit_sorted(machine, &machine->topics, ITEM_FORK, fork_topic);
-    // Positions repeat too, so a late decision on a lost half message could hit a new one.
+    // Skip the half offsets that the lost log may have used. Positions repeat too, so a late
+    // decision on a lost half message could otherwise hit a new one.
     if (half_offset_floor(time_ms) > machine->meta.half_offset_next) {
         machine->meta.half_offset_next = half_offset_floor(time_ms);
     }
@@ -144,7 +150,8 @@ void apply_fork(struct machine *machine, const struct operation *operation,
     fork_group(machine, operation->fork.time_ms);
 }
 
-/* The topic's own item is written afterwards, so it is still the tombstone of the last life. */
+/* Starts a watch if the topic takes the name of a recently deleted one. The new topic's item is
+ * written later, so the item found here is still the old topic's tombstone. */
 void fork_topic_grown(struct machine *machine, struct topic *topic)
 {
     struct slice name = name_slice(&topic->name);

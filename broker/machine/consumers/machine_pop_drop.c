@@ -1,7 +1,9 @@
-/* What takes popped messages along: retention, resets, a return to pulling, and deletions. */
+/* Drops unacknowledged pops because of retention, an offset reset, a consumer group's return to
+ * pulling, or the deletion of a topic or consumer group. */
 #include "broker/machine/consumers/pop_spill.h"
 
-/* The caller holds the place. */
+/* Drops one queue's deliveries with offsets below `below`. The caller holds `place`, which removing
+ * its last delivery would otherwise free. */
 static void queue_drop(struct machine *machine, struct pop_place *place, int32_t queue_id,
                        int64_t below)
 {
@@ -57,7 +59,7 @@ void popped_reset(struct machine *machine, struct slice group, struct slice topi
     }
 }
 
-/* INT64_MAX if the queue has none. */
+/* Returns the lowest unacknowledged offset, or INT64_MAX if the queue has no deliveries. */
 static int64_t offset_least(const struct machine *machine, const struct pop_queue *queue)
 {
     struct machine_popped paged = {.offset = INT64_MAX};
@@ -90,7 +92,8 @@ void popped_return(struct machine *machine, struct slice group, struct topic *to
         int64_t least = offset_least(machine, &place->queues[i]);
         if (least != INT64_MAX) {
             enum status status = offset_move(machine, group, topic, (int32_t)i, least);
-            ASSERT(status == STATUS_OK); // What was popped has an offset above it.
+            // A group with deliveries already has an offset, so no limit applies.
+            ASSERT(status == STATUS_OK);
         }
     }
     place_drop(machine, place);

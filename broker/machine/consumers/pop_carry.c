@@ -1,11 +1,14 @@
-/* Deliveries that a mirror takes over from its source (mirror_state.h). They are all resident,
- * because a mirror begins without any and pops nothing before its switch. */
+/* Deliveries that a mirror takes over from its source
+ * (broker/features/mirror/state/mirror_state.h). None of them is paged, because a mirror begins
+ * without deliveries and pops nothing before it replaces its source. */
 #include "broker/machine/consumers/machine_popped.h"
 
-/* A queue's deliveries are kept by rising offset. A carried one may pass so many of them. */
+/* A queue's deliveries are listed by rising offset. A delivery from the mirror's source may be
+ * inserted in front of at most this many. */
 enum { PASSED_MAX = 4096 };
 
-/* The link that it is to follow; NULL if that is too far back. */
+/* Returns the list link after which a delivery of `offset` belongs, or NULL if that is more than
+ * PASSED_MAX links from the end. */
 static struct list *place_in_order(struct pop_queue *queue, int64_t offset)
 {
     struct list *head = &queue->popped.order;
@@ -32,14 +35,15 @@ static enum status add(struct machine *machine, struct topic *topic,
         return has_others && before == NULL ? STATUS_INVALID_ARGUMENT : STATUS_OVERLOADED;
     }
     if (!machine_offset_find(machine, record->group, record->topic, record->queue_id, &stands)) {
-        // The lowest one that is carried; at the switch, those beyond it come as new messages.
+        // Put the group's offset just after its lowest carried delivery. Any deliveries that are
+        // still beyond the offset when the mirror takes over come again as new messages.
         enum status status =
             offset_move(machine, record->group, topic, record->queue_id, record->offset + 1);
         if (status != STATUS_OK) {
             return status;
         }
     }
-    // Growing the place moves the heads of its lists.
+    // Look up the queue and the link again, because pop_place_get() may move the list heads.
     struct pop_place *place = pop_place_get(machine, record->group, topic);
     queue = pop_queue_of(place, record->queue_id);
     before = has_others ? place_in_order(queue, record->offset) : NULL;
@@ -55,7 +59,7 @@ enum status popped_carry(struct machine *machine, struct topic *topic,
                          const struct mirror_record *record)
 {
     if (record->offset < topic->queues[record->queue_id].offset_first) {
-        return STATUS_OK; // Retention has deleted its message.
+        return STATUS_OK; // Retention has already deleted the delivered message.
     }
     struct popped *popped = popped_find(pop_place_find(machine, record->group, record->topic),
                                         record->queue_id, record->offset);

@@ -1,3 +1,5 @@
+/* Reads and writes the rows of paged deliveries, and checkpoints their count per queue
+ * (pop_spill.h). */
 #include "broker/machine/consumers/pop_spill.h"
 
 #include "broker/machine/paged/paged.h"
@@ -10,7 +12,8 @@ enum {
     TALLY_PREFIX_SIZE = 2 + 8 + 4,
     TALLY_SIZE = 20,
     TALLY_DIRTY_SIZE = 96,
-    /* Rows that one look passes over: of deleted messages, or the first of another origin. */
+    /* The most rows that one scan skips. It skips the rows of deleted messages, and the first row
+     * of each origin that it has no use for. */
     SKIPS_MAX = 1024,
 };
 
@@ -68,7 +71,7 @@ static struct key key_of_tally(const struct pop_spill *spill)
     return key;
 }
 
-/* Both keys end with the offset. */
+/* Decodes a row of either order. The offset comes from the last 8 bytes of the key. */
 static enum status decode(const struct machine *machine, const struct pop_spill *spill,
                           struct slice key, struct slice value, struct popped *copy)
 {
@@ -126,8 +129,8 @@ enum status spill_find(const struct machine *machine, const struct pop_place *pl
     return status == STATUS_OK ? decode(machine, spill, key_slice(&key), value, copy) : status;
 }
 
-/* Earlier operations of the entry may raise `last`, but a new spill begins above all that was
- * popped. */
+/* The offset is not compared with `last`, because earlier operations of the same entry may raise
+ * that. A spill that the entry creates needs no read: it begins above all earlier deliveries. */
 void spill_foresee(const struct machine *machine, struct slice group, struct slice topic,
                    int32_t queue_id, int64_t offset)
 {
@@ -136,7 +139,7 @@ void spill_foresee(const struct machine *machine, struct slice group, struct sli
         struct key key = key_by_offset(spill, offset);
         struct slice value;
         enum status status = paged_get(machine, key_slice(&key), &value);
-        (void)status; // The scope has it.
+        (void)status; // The current index_scope records a miss or an error.
     }
 }
 
@@ -179,18 +182,20 @@ uint32_t spill_from(const struct machine *machine, const struct pop_spill *spill
     return count;
 }
 
-/* A look for due rows. */
+/* The state of one scan for deliveries that are due. */
 struct look {
     uint64_t now_ms;
     uint32_t max;
     uint32_t count;
     struct machine_popped *out;
     uint32_t skips;
-    uint64_t earliest_ms;               /* Of the rows that it has seen. */
-    const struct origin_range *origins; /* NULL: it wants all that it looks through. */
+    uint64_t earliest_ms; /* The earliest due time among the rows scanned so far. */
+    /* The origins to accept; NULL accepts every origin that is scanned. */
+    const struct origin_range *origins;
 };
 
-/* False if it is later than all, and there is no room. */
+/* Inserts the delivery into the results, which are sorted by due time. Returns false if they are
+ * full and none of them is due later. */
 static bool look_take(struct look *look, const struct popped *copy)
 {
     uint32_t at = look->count;
@@ -206,8 +211,8 @@ static bool look_take(struct look *look, const struct popped *copy)
     return at < look->max;
 }
 
-/* Through the origins from `origin` to `last`. STATUS_NOT_FOUND: it has seen the first row of each.
- */
+/* Scans the rows of the origins from `origin` to `last`. STATUS_NOT_FOUND means that the scan is
+ * complete: it has seen the earliest row of each origin. */
 static enum status look_through(const struct machine *machine, const struct pop_spill *spill,
                                 struct look *look, uint64_t origin, uint64_t last)
 {

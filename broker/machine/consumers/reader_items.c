@@ -1,4 +1,5 @@
-/* The key of a reader is that of its offsets, with ITEM_READER as the first byte. */
+/* The items that record which consumer group reads which topic (reader_items.h). Such a "reader"
+ * has the key of the consumer group's offsets, with ITEM_READER as the first byte. */
 #include "broker/machine/consumers/reader_items.h"
 
 #include "broker/machine/consumers/readers.h"
@@ -8,8 +9,9 @@
 
 #include <inttypes.h>
 
-enum { ITEM_COST = 4 }; /* In queues. */
-/* The stamps of readers from before level 4. Each deletion that one outlasts adds two. */
+enum { ITEM_COST = 4 }; /* The cost of one item in a scan's budget, which counts queues. */
+/* The range of stamps for readers that predate feature level 4. Each deletion that such a reader
+ * survives adds 2 to its stamp. */
 enum { STAMP_OLD = STAMP_WEAK + 1, STAMP_OLD_MAX = 1000000 };
 
 static bool split(struct slice pair, struct slice *group, struct slice *topic)
@@ -86,14 +88,15 @@ void readers_forget(struct machine *machine, enum item_kind kind, struct slice n
         after = item->sequence;
         if (is_reader(item, &group, &topic) &&
             slice_equals(kind == ITEM_TOPIC ? topic : group, name)) {
-            // Just above what it deletes: a reader that was listed since is of a later life.
+            // Stamp the tombstone just above the deleted item, so that it does not override a
+            // reader that was recorded later, for a re-created topic or consumer group.
             item_store(machine, item->node.key, item->stamp + 1, false, (struct slice){0});
         }
     }
 }
 
-/* Items come first, so a reader that gets its row meanwhile is still seen. Their cursor is
- * ITEM_READER and a sequence number. */
+/* Scans the reader items before the offsets, so that a reader that gets local offsets during the
+ * scan is not missed. While among the items, the cursor holds ITEM_READER and a sequence number. */
 enum status readers_scan(const struct machine *machine, struct buf *cursor, size_t budget,
                          offset_row_visit *visit, void *context)
 {
@@ -142,7 +145,8 @@ bool machine_reader_precedes(const struct machine *machine, struct slice group,
     const struct item *reader = machine_item_find(machine, key_slice(&key));
     const struct item_key life = life_key(ITEM_TOPIC, name_slice(&topic->name));
     const struct item *birth = machine_item_find(machine, item_key_slice(&life));
-    // If both are from before level 4, their order is unknown, and skipping would lose messages.
+    // If both the reader and the topic predate feature level 4, their order is unknown. The reader
+    // then counts as the earlier one, because skipping the topic's messages would lose them.
     return reader != NULL && reader->present && birth != NULL &&
            reader->stamp < (birth->stamp == STAMP_WEAK ? STAMP_OLD_MAX : birth->stamp);
 }

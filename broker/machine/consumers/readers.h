@@ -5,11 +5,11 @@
 
 #include "broker/machine/consumers/backlog.h"
 
-/* As machine_offsets_visit(), and with offset 0 of queue 0 for each consumer group that has offsets
- * in one of this group's topics only elsewhere. */
+/* Like machine_offsets_visit(), but also reports offset 0 of queue 0 for each consumer group that
+ * has offsets for a local topic only in other broker groups. */
 void machine_readers_visit(const struct machine *machine, offset_visit *visit, void *context);
 
-/* Did the consumer group read the topic before it came to this broker group? */
+/* True if the consumer group read the topic elsewhere before this broker group got the topic. */
 bool machine_reader_precedes(const struct machine *machine, struct slice group,
                              const struct topic *topic);
 

@@ -1,11 +1,12 @@
-/* Parking: when retention needs the segment of a waiting message, its body moves into the store
- * once. It returns to the log with the operation that fires it. */
+/* Parking: when retention needs the log segment that holds a waiting delayed message, the message's
+ * body moves into the store. The operation that fires the message writes it to the log again. */
 #include "broker/machine/delays/delay_rows.h"
 #include "broker/machine/segments/segment_tally.h"
 #include "common/remoting/message.h"
 
-/* A reader knows a committed half message by its distance from the commit. A parked one returns
- * like a plain message, so it gets now what the reader would fill in. */
+/* Parks a committed half message, with the commit flag and prepared offset filled in. A pull
+ * normally adds these when it finds the body apart from its commit, but a parked message returns to
+ * the log as a plain message. */
 static void park_commit(struct machine *machine, const struct waiting *waiting,
                         struct slice message)
 {
@@ -45,12 +46,14 @@ static enum status park(struct machine *machine, const struct operation_relocate
     return STATUS_OK;
 }
 
-/* Parks a delayed message from feature level 3 on, and leaves the rest to apply_relocate(). */
+/* Applies RELOCATE. From feature level 3 on, a waiting delayed message is parked (moved into the
+ * store); apply_relocate() handles all other messages. */
 void apply_relocate_or_park(struct machine *machine, const struct operation *operation,
                             struct operation_result *result)
 {
     enum status parked = park(machine, &operation->relocate);
-    // An expired half message that an operator commits may both wait and pin its segment.
+    // Relocate even after parking: an expired half message that an operator has committed may both
+    // wait for its delay and pin its segment.
     apply_relocate(machine, operation, result);
     if (result->status == STATUS_NOT_FOUND) {
         result->status = parked;
@@ -67,7 +70,8 @@ enum status machine_parked_message(const struct machine *machine, uint64_t posit
     return paged_get(machine, key_slice(&key), message);
 }
 
-/* Misses of many rows are recorded at once. */
+/* Lists the paged delayed messages whose bodies are in one segment. The loop continues after a row
+ * that is not in memory, so that one fetch loads many rows. */
 static uint32_t list_paged(const struct machine *machine, uint64_t segment_first, uint32_t max,
                            struct index_entry *out)
 {

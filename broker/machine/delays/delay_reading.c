@@ -1,11 +1,12 @@
-/* Reading delayed messages: one, a topic's, and those that are due. */
+/* Queries on delayed messages (delays.h): by position, by topic, and by due time. */
 #include "broker/machine/delays/delay_rows.h"
 
 #include <stdlib.h>
 
 enum {
-    LOOKS_MAX = LIMITS_PICK(256, 2), /* Topics in one call. */
-    /* Most looks find nothing due. A miss reads further ahead the more has been. */
+    LOOKS_MAX = LIMITS_PICK(256, 2), /* The most topics that one call scans for due messages. */
+    /* How many rows a cache miss loads. Most scans find nothing due, so the read-ahead starts small
+     * and grows with the number of due messages found. */
     AHEAD_MIN = LIMITS_PICK(4, 1),
     AHEAD_FACTOR = LIMITS_PICK(512, 2),
 };
@@ -85,14 +86,14 @@ uint64_t topic_delayed_count(const struct topic *topic)
 
 struct round {
     uint64_t now_ms;
-    uint32_t room;    /* Operations, */
-    size_t size_room; /* and bytes of parked messages. */
-    bool missed;      /* What is looked at from here on is only loaded. */
+    uint32_t room;    /* How many more operations this round may produce. */
+    size_t size_room; /* How many more bytes of parked message bodies this round may take. */
+    bool missed; /* A row was not in memory. Further rows are then read only to get them loaded. */
     uint32_t count;
     struct operation_fire_due *out;
 };
 
-/* Would it overtake a message that is not paged yet? */
+/* True if firing this paged message would overtake an earlier one that is not paged yet. */
 static bool overtakes(const struct machine *machine, const struct delayed_row *row)
 {
     const struct heap_node *first = heap_first(&machine->schedule);
@@ -125,7 +126,8 @@ static void look_at(const struct machine *machine, struct delay_topic *counts, s
     bool deleted = topic_by_id(machine, counts->id) == NULL;
     struct paged_walk walk;
     struct waiting waiting;
-    // From the start of its millisecond, a round would first pass all that a burst has fired.
+    // Start at the earliest position, not just at the earliest due time. Otherwise each round would
+    // first step over all the rows that a burst has already fired in that millisecond.
     walk_schedule(&walk, machine, counts->id, counts->earliest_ms, counts->earliest_position,
                   AHEAD_MIN);
     for (uint32_t taken = 0; round->room > 0 && round->size_room > 0; taken++) {
@@ -133,14 +135,15 @@ static void look_at(const struct machine *machine, struct delay_topic *counts, s
         walk.ahead = ahead < round->room ? ahead : round->room;
         enum status status = waiting_next(&walk, &waiting);
         if (status == STATUS_NOT_FOUND && taken == 0) {
-            status = paged_contradiction(machine); // It has rows, by its count.
+            status = paged_contradiction(machine); // The topic's count says that it has rows.
         }
         if (status != STATUS_OK) {
             round->missed |= status != STATUS_NOT_FOUND;
             return;
         }
         if (taken == 0) {
-            // Clearing a deleted topic away yields to all that is due.
+            // Schedule the topic's next scan. A deleted topic goes behind all topics that are due,
+            // so that clearing away its rows delays no message.
             struct heap *looks = &machine->delay_topics->looks;
             counts->earliest_ms = waiting.row.due_ms;
             counts->earliest_position = waiting.row.position;

@@ -1,5 +1,5 @@
-/* Delayed messages of the feature levels below 3: all resident, in one schedule. From level 3 on,
- * each entry pages the earliest of them, until none is left. */
+/* Below feature level 3, all delayed messages are resident in memory, in one schedule. From level 3
+ * on, each applied entry turns the earliest of them into paged rows, until none is left. */
 #include "broker/machine/delays/delay_rows.h"
 
 #include <stdlib.h>
@@ -58,7 +58,8 @@ void resident_add(struct machine *machine, struct topic *topic, const struct del
     machine->dirty_size += DELAYED_DIRTY_SIZE;
 }
 
-/* It is not to come back with the store either. */
+/* Removes a delayed message from memory, and deletes its row so that a restart does not load it
+ * again. */
 void resident_remove(struct machine *machine, struct delayed *delayed)
 {
     if (delayed->stored) {
@@ -109,7 +110,7 @@ void delayed_redirect(struct machine *machine, struct delayed *delayed, struct t
     topic->waits[0].delayed++;
     delayed->topic = topic;
     delayed->queue_id = 0;
-    delayed->key_count = 0; // Its keys are hashed for the topic that it leaves.
+    delayed->key_count = 0; // Drop the keys, whose hashes include the old topic.
     heap_remove(&machine->schedule, &delayed->due);
     heap_put(&machine->schedule, &delayed->due, machine->meta.clock_ms, delayed->position);
     if (!list_linked(&delayed->dirty)) {
@@ -159,7 +160,8 @@ enum status delayed_load(struct machine *machine, struct slice key, struct slice
     return STATUS_OK;
 }
 
-/* Most short delays are over before a checkpoint sees them: then there is no row. */
+/* Writes the new and changed delayed messages. Most short delays end before a checkpoint, and never
+ * get a row. */
 void delayed_checkpoint(struct machine *machine, struct kv_batch *batch)
 {
     struct buf value = {0};

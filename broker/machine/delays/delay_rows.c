@@ -134,7 +134,7 @@ enum status waiting_find(const struct machine *machine, uint64_t position, struc
         status = paged_get(machine, key_slice(&key), &place);
     }
     status = status == STATUS_OK ? waiting_at_place(machine, place, out) : status;
-    // The position of a relocated copy names no message.
+    // Only a message's original position identifies it, not the position of a relocated copy.
     return status == STATUS_OK && out->row.position != position ? STATUS_NOT_FOUND : status;
 }
 
@@ -145,7 +145,7 @@ void waiting_foresee_gone(const struct machine *machine, uint64_t position)
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         struct slice place;
         enum status status = paged_get(machine, key_slice(&keys[i]), &place);
-        (void)status; // The scope has it.
+        (void)status; // The current index_scope records a miss or an error.
     }
 }
 

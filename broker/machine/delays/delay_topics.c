@@ -1,12 +1,13 @@
-/* How many paged messages wait in each topic and queue. A start reads these counts and no message.
+/* Counts the paged delayed messages of each topic and queue. Startup loads only these counts, not
+ * the messages.
  *
- * Deleting a topic only changes its counts: its messages cease to wait, except for commits, and the
- * scheduler clears their rows away. */
+ * Deleting a topic changes only its counts: its messages no longer count as waiting, except for
+ * committed transactions, and the scheduler deletes their rows later. */
 #include "broker/machine/delays/delay_rows.h"
 
 #include <stdlib.h>
 
-/* No topic has the id 0: its row has the number of parked messages. */
+/* No topic has the id 0, so the row with that id holds the total number of parked messages. */
 enum { ID_OF_TOTALS = 0, ROW_FIXED_SIZE = 16, ROW_DIRTY_SIZE = 64 };
 
 static struct key key_of(uint64_t topic_id)

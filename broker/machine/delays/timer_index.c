@@ -1,5 +1,6 @@
-/* Rows are partitioned by due time, and go a partition at a time. So firing does not touch them,
- * and a recall can see that a copy has fired. docs/storage.md has their layout. */
+/* The index of timers by key (timer_index.h). Rows are partitioned by due time and deleted a whole
+ * partition at a time. Firing therefore does not touch them, and a recall can see that a copy has
+ * fired. docs/storage.md has their layout. */
 #include "broker/machine/delays/timer_index.h"
 
 #include "broker/machine/delays/delay_rows.h"
@@ -8,9 +9,11 @@
 #include "common/remoting/properties.h"
 
 enum {
-    PARTITION_MS = 1 << 26, /* 19 hours. */
-    ID_OF_REVOKED = 0,      /* No topic has it. */
-    HASH_OF_RECEIPTS = 1,   /* Under that id. */
+    PARTITION_MS = 1 << 26, /* One partition spans about 19 hours of due times. */
+    ID_OF_REVOKED = 0, /* An unused topic id, under which applied REVOKE operations are stored. */
+    /* Under the topic id ID_OF_REVOKED, the key hash of the rows that record acknowledged sends of
+     * timers. */
+    HASH_OF_RECEIPTS = 1,
     AT_STORED = 8 + 4 + MESSAGE_DIGEST_SIZE,
     TRACE_SIZE = AT_STORED + 8,
     INDEXED_PER_ENTRY = LIMITS_PICK(1024, 2),
@@ -28,7 +31,7 @@ static struct key key_of(uint64_t partition, uint64_t topic_id, uint64_t key_has
     return key;
 }
 
-/* No message of a retry topic can be recalled. */
+/* Retry topics are not indexed, because their messages cannot be recalled. */
 static bool is_indexed(const struct topic *topic)
 {
     return topic != NULL && !topic_is_retry(name_slice(&topic->name));
@@ -55,7 +58,7 @@ void timer_index_add(struct machine *machine, const struct topic *topic,
     paged_add(machine, key_slice(&key), slice_of(value, sizeof value));
 }
 
-/* The first of a message's keys is its UNIQ_KEY. */
+/* Indexes the row under keys[0], which is the hash of the message's UNIQ_KEY. */
 void timer_index_add_row(struct machine *machine, const struct delayed_row *row)
 {
     if (machine->feature_level >= FEATURE_LEVEL_4 && row->key_count > 0 &&
@@ -89,7 +92,8 @@ bool machine_timer_next(const struct machine *machine, const struct topic *topic
                         uint64_t until_ms, struct timer_trace *trace)
 {
     uint64_t hash = message_key_hash(topic_hash_of(topic), key);
-    bool missed = false; // It reads on, so that one fetch loads all partitions.
+    // The loop continues after a cache miss, so that one fetch loads all partitions.
+    bool missed = false;
     for (uint64_t at = trace->due_ms / PARTITION_MS; at <= until_ms / PARTITION_MS; at++) {
         struct key from = key_of(at, topic->id, hash, trace->due_ms, trace->position + 1);
         struct key to = key_of(at, topic->id, hash, until_ms + 1, 0);
@@ -174,7 +178,8 @@ bool machine_timers_indexed(const struct machine *machine)
     return machine->timers_unindexed.size == 0;
 }
 
-/* Resident messages are paged first, because they would enter the schedule behind the walk. */
+/* Begins a walk over the timers that are not indexed yet. Returns false if there are none, or while
+ * some delayed messages are still unpaged: those could enter the schedule behind the walk. */
 static bool walk_unindexed(const struct machine *machine, struct paged_walk *walk)
 {
     if (machine_timers_indexed(machine) || machine_delayed_resident(machine) > 0) {
@@ -213,7 +218,8 @@ static void index_some(struct machine *machine)
     }
 }
 
-/* Twice the span, for the clocks of other groups. */
+/* Returns the first partition to keep. Rows stay for twice COPY_EARLY_MAX_MS after their due time,
+ * to allow for other broker groups' clocks. */
 static uint64_t first_needed(uint64_t now_ms)
 {
     const uint64_t kept_ms = 2 * (uint64_t)COPY_EARLY_MAX_MS;

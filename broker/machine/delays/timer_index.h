@@ -1,22 +1,25 @@
-/* The index of timers by key that recalls.h reads. Private to broker/machine; loop thread only. */
+/* Maintains the index of timer messages by UNIQ_KEY, through which a recall finds a timer's copies
+ * (recalls.h). Private to broker/machine; loop thread only. */
 #ifndef BROKER_MACHINE_DELAYS_TIMER_INDEX_H
 #define BROKER_MACHINE_DELAYS_TIMER_INDEX_H
 
 #include "broker/machine/machine_internal.h"
 
-/* A recallable message enters the schedule. Reads nothing, as the next. */
+/* Indexes a recallable message as it enters the schedule. Reads no paged rows. */
 void timer_index_add(struct machine *machine, const struct topic *topic,
                      const struct message *message, uint64_t position, uint64_t due_ms);
-/* The same without the message at hand, as for a commit. */
+/* Indexes a delayed message from its row alone, when its bytes are not available, as at a commit.
+ * Reads no paged rows. */
 void timer_index_add_row(struct machine *machine, const struct delayed_row *row);
-/* This operation has removed a message that was due then. */
+/* Stores the REVOKE operation that removed a timer due at `due_ms`, so that a repeated recall finds
+ * it. */
 void timer_index_note_revoked(struct machine *machine, const struct operation *revoke,
                               uint64_t due_ms);
 
-/* The feature level is about to reach 4. */
+/* Starts indexing the timers that already wait. Call just before the feature level reaches 4. */
 void timer_index_begin(struct machine *machine);
-/* Before an entry's operations: indexes some older timers, and deletes what has been over since the
- * clock showed before_ms. */
+/* Call before an entry's operations. Indexes some timers that predate feature level 4, and deletes
+ * the partitions that have expired since the previous entry's time, `before_ms`. */
 void timer_index_enter(struct machine *machine, uint64_t before_ms);
 void timer_index_foresee(const struct machine *machine);
 

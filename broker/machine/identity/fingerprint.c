@@ -1,4 +1,4 @@
-/* The digests of identity_keys.h. */
+/* Computes the digests that identity_keys.h declares. */
 #include "broker/machine/identity/identity_keys.h"
 
 struct fingerprint message_fingerprint(const struct identity_rule *rule,

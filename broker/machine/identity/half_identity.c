@@ -1,4 +1,5 @@
-/* The identity and the variant of a half message (identity.h). */
+/* Computes the two values that tell whether half messages are the same: their identity and their
+ * variant (identity.h). */
 #include "broker/machine/identity/identity.h"
 
 #define XXH_INLINE_ALL

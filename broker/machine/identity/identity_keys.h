@@ -1,25 +1,30 @@
-/* More of "the same message" (identity.h): who made a message's UNIQ_KEY, and digests that outlast
- * a change of the rule. Apply depends on both, so they are part of feature level 4. Pure; nothing
- * fails; any thread. */
+/* Extends identity.h: tells whether a client library or the application made a message's UNIQ_KEY,
+ * and computes digests that still match after the list of tracing headers changes. Apply depends on
+ * both, so they are a fixed part of feature level 4. Pure; nothing fails; any thread. */
 #ifndef BROKER_MACHINE_IDENTITY_IDENTITY_KEYS_H
 #define BROKER_MACHINE_IDENTITY_IDENTITY_KEYS_H
 
 #include "broker/machine/identity/identity.h"
 
-/* So many characters of a library's key name the process that made it. */
+/* This many leading characters of a client library's UNIQ_KEY identify the process that made it. */
 enum { KEY_PROCESS_SIZE = 20 };
 
-/* An application's key names a message. A library's key names only a message object. */
+/* Who made a UNIQ_KEY. An application's key identifies a message. A client library's key identifies
+ * only a message object, which the application may refill and send again. */
 enum key_author {
     AUTHOR_APPLICATION,
     AUTHOR_LIBRARY,
-    AUTHOR_LIBRARY_JUST_NOW, /* Only the time in the key shows it, so this will not last. */
-    AUTHOR_UNKNOWN,          /* A library's only if its process is known to make such keys. */
+    /* A library's key, recognized only because its embedded time matches the message's born time. A
+     * later message with the same key will not be recognized this way. */
+    AUTHOR_LIBRARY_JUST_NOW,
+    /* Counts as a library's key only if the process that it names is known to make such keys. */
+    AUTHOR_UNKNOWN,
 };
 
 enum key_author key_author_of(const struct message *message, struct slice key);
 
-/* Under the present rule and the built-in one: an exact repeat matches whatever the rule was. */
+/* A fingerprint holds a message's digests under the current identity_rule and under the built-in
+ * one, so an exact repeat matches even after the rule has changed. */
 enum { FINGERPRINT_DIGESTS = 2 };
 struct fingerprint {
     struct message_digest digests[FINGERPRINT_DIGESTS];
@@ -29,13 +34,13 @@ struct fingerprint message_fingerprint(const struct identity_rule *rule,
                                        const struct message *message);
 bool fingerprints_match(const struct fingerprint *a, const struct fingerprint *b);
 
-/* How many of its digests differ; they come first. */
+/* Returns the number of distinct digests in the fingerprint, which are the first in its array. */
 static inline size_t fingerprint_count(const struct fingerprint *print)
 {
     return message_digest_equals(&print->digests[0], &print->digests[1]) ? 1 : 2;
 }
 
-/* Of a topic and a UNIQ_KEY alone. Messages that share it need not be the same. */
+/* Returns a digest of only a topic and a UNIQ_KEY. Messages that share it need not be the same. */
 struct message_digest name_digest_of(struct slice topic, struct slice key);
 
 #endif

@@ -1,10 +1,11 @@
-/* Tells the ids of client libraries from keys that applications choose (identity_keys.h).
+/* Tells the message ids that client libraries generate from keys that applications choose
+ * (identity_keys.h).
  *
- * Remoting clients write, in hex: address (4 or 16 bytes), pid (2), a number of the process (4),
- * milliseconds since the local month began (4), a counter (2). Only Go, whose number is 0, writes
- * the last two in lower case. The gRPC SDKs write 01 and 16 bytes. An MD5 in upper case has the
- * first shape too, so the fields must also make sense. Source: MessageClientIDSetter, Go's
- * CreateUniqID, StringIdMaker. */
+ * Remoting clients write, in hex: address (4 or 16 bytes), pid (2), a per-process number (4),
+ * milliseconds since the local month began (4), and a counter (2). Only the Go client, whose
+ * per-process number is 0, writes the last two in lower case. The gRPC SDKs write 01 and 16 bytes.
+ * An upper-case MD5 has the same shape as a remoting id, so the fields must also be plausible.
+ * Sources: MessageClientIDSetter, Go's CreateUniqID, StringIdMaker. */
 #include "broker/machine/identity/identity_keys.h"
 
 #include "common/remoting/properties.h"
@@ -17,7 +18,7 @@ enum {
     JUST_NOW_MS = 10 * 1000,
 };
 
-/* Lower case is allowed from that character on. */
+/* Decodes a hex key into `bytes`. Lower-case digits are allowed only from index `lower_from` on. */
 static bool read_hex(struct slice key, size_t lower_from, uint8_t *bytes)
 {
     static const char digits[] = "0123456789ABCDEFabcdef";
@@ -34,7 +35,7 @@ static bool read_hex(struct slice key, size_t lower_from, uint8_t *bytes)
 
 static bool is_in_month(uint32_t time_ms)
 {
-    return time_ms / DAY_MS <= 32; // C++ counts from the day before.
+    return time_ms / DAY_MS <= 32; // The C++ client counts from the day before the month.
 }
 
 static bool is_senders(uint32_t address, const struct message *message)
@@ -52,7 +53,7 @@ static bool is_senders(uint32_t address, const struct message *message)
     return address >> 16 != 0 && address >> 16 == message->born_host.address >> 16;
 }
 
-/* Right until the year 2100. */
+/* True if the day is the first of a month. Correct until the year 2100. */
 static bool begins_month(int64_t days_since_1970)
 {
     enum { LEAP_CYCLE_DAYS = 4 * 365 + 1, SINCE_MARCH_1968 = 671 };
@@ -64,7 +65,8 @@ static bool begins_month(int64_t days_since_1970)
     return day == 0;
 }
 
-/* Then the born time less the key's time is the start of a month in some time zone. */
+/* True if the key was made at the message's born time. In that case, the born time minus the key's
+ * time is the start of a month in some time zone. */
 static bool is_just_made(uint32_t time_ms, int64_t born_ms)
 {
     if (born_ms < time_ms || born_ms > INT64_MAX / 2) {
@@ -76,7 +78,8 @@ static bool is_just_made(uint32_t time_ms, int64_t born_ms)
            (begins_month(day) || begins_month((start_ms + DAY_MS / 2 - JUST_NOW_MS) / DAY_MS));
 }
 
-/* Its key was made at another time, and by another host. */
+/* True if the message was consumed and then sent on, so that its key was made at another time and
+ * by another host. */
 static bool is_forwarded(const struct message *message)
 {
     struct slice value;
@@ -91,7 +94,7 @@ static enum key_author author_of_short(const struct message *message, const uint
     uint32_t time_ms = be32_get(time);
     if (le32_get(id + AT_PROCESS) <= UINT16_MAX && is_in_month(le32_get(time)) &&
         is_senders(le32_get(id), message)) {
-        return AUTHOR_LIBRARY; // Early C++ clients are little-endian.
+        return AUTHOR_LIBRARY; // Early C++ clients write the fields in little-endian order.
     }
     if (!is_in_month(time_ms)) {
         return AUTHOR_APPLICATION;

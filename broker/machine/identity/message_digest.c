@@ -1,4 +1,5 @@
-/* Which parts of a message count, and their digest (identity.h). */
+/* Decides which parts of a message count toward "the same message", and hashes them
+ * (identity.h). */
 #include "broker/machine/identity/identity.h"
 
 #include "common/remoting/properties.h"
@@ -8,7 +9,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-/* A name, or a prefix followed by an asterisk. */
+/* A property name, or a prefix followed by an asterisk. */
 struct pattern {
     const char *text;
     size_t size;
@@ -19,7 +20,8 @@ struct pattern {
     }
 #define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 
-/* Added, changed or removed between the application and a store. The commonest come first. */
+/* Properties that client libraries and brokers add, change or remove on the way to a store, and
+ * that digests therefore ignore. The most common come first. */
 static const struct pattern in_transit[] = {
     PATTERN(PROPERTY_WAIT),
     PATTERN(PROPERTY_REGION),
@@ -43,7 +45,7 @@ static const struct pattern in_transit[] = {
     PATTERN("TIMER_DEQUEUE_MS"),
     PATTERN("TIMER_ROLL_TIMES"),
     PATTERN("TIMER_ROLL_LABEL"),
-    PATTERN("E_T"), // Apache's timer engine
+    PATTERN("E_T"), // Set by Apache RocketMQ's timer engine.
     PATTERN("MIN_OFFSET"),
     PATTERN("MAX_OFFSET"),
     PATTERN("CONSUME_START_TIME"),
@@ -55,18 +57,18 @@ static const struct pattern in_transit[] = {
     PATTERN("__CRC32#"),
 };
 
-/* In lower case; these match in any case. */
+/* Tracing headers, which digests ignore. They are written in lower case, and match in any case. */
 static const struct pattern tracing[] = {
     PATTERN("__rmq.transient.*"),
     PATTERN("trace_context"),
-    PATTERN("traceparent"), // W3C, OpenTelemetry
+    PATTERN("traceparent"), // Tracing headers of W3C and OpenTelemetry.
     PATTERN("tracestate"),
-    PATTERN("b3"), // Zipkin
+    PATTERN("b3"), // Tracing headers of Zipkin.
     PATTERN("x-b3-*"),
-    PATTERN("sw6"), // SkyWalking
+    PATTERN("sw6"), // Tracing headers of SkyWalking.
     PATTERN("sw8"),
     PATTERN("sw8-*"),
-    PATTERN("uber-trace-id"), // Jaeger
+    PATTERN("uber-trace-id"), // Tracing header of Jaeger.
     PATTERN("ot-tracer-*"),
     PATTERN("x-datadog-*"),
     PATTERN("x-amzn-trace-id"),
@@ -76,7 +78,7 @@ static const struct pattern tracing[] = {
     PATTERN("pinpoint-*"),
 };
 
-/* No rule may hide these. */
+/* Properties that always count toward a digest: an operator's list may not match them. */
 static const struct pattern essential[] = {
     PATTERN(PROPERTY_UNIQUE_KEY),
     PATTERN(PROPERTY_TAGS),
@@ -91,7 +93,7 @@ static const struct pattern essential[] = {
     PATTERN(PROPERTY_PRIORITY),
 };
 
-/* Not tolower(): apply must not depend on a locale. */
+/* Replaces tolower(), because apply must not depend on the locale. */
 static uint8_t lower(uint8_t letter)
 {
     return letter >= 'A' && letter <= 'Z' ? (uint8_t)(letter - 'A' + 'a') : letter;
@@ -126,7 +128,8 @@ static bool rule_hides(const struct identity_rule *rule, struct slice name)
     return false;
 }
 
-/* Unrolled, the loops become comparisons with constants. */
+/* True if a property counts toward the digest. The loops are unrolled so that they become
+ * comparisons with constants. */
 static bool counts(const struct identity_rule *rule, struct slice name)
 {
 #pragma GCC unroll 64
@@ -155,7 +158,9 @@ static void put_hash(uint8_t *out, XXH128_hash_t hash)
 struct message_digest message_digest_of(const struct identity_rule *rule,
                                         const struct message *message)
 {
-    XXH128_hash_t sum = {0}; // Clients keep properties in hash tables, so their order varies.
+    // The properties' hashes are summed, because clients keep properties in hash tables and send
+    // them in any order.
+    XXH128_hash_t sum = {0};
     struct slice name;
     struct slice value;
     for (struct slice rest = message->properties; properties_next(&rest, &name, &value);) {
@@ -186,7 +191,8 @@ static bool is_separator(uint8_t letter)
     return letter == ',' || letter == ';' || letter == ' ' || letter == '\t';
 }
 
-/* Headers are ASCII, so anything else is a slip: a quotation mark, or another script's comma. */
+/* True if the character may be part of a header name. Names are plain ASCII, so a quotation mark or
+ * a non-ASCII comma is rejected as a typing error. */
 static bool is_of_name(struct slice text, size_t at)
 {
     uint8_t letter = text.data[at];
@@ -230,7 +236,8 @@ bool identity_rule_parse(struct slice text, struct identity_rule *rule)
         rule->size += (uint32_t)names[i].size;
     }
     if (rule->size > 0) {
-        rule->id = (uint32_t)XXH3_64bits(rule->names, rule->size) | 2U; // Above RULE_BUILT_IN.
+        // Setting this bit keeps the id above RULE_BUILT_IN.
+        rule->id = (uint32_t)XXH3_64bits(rule->names, rule->size) | 2U;
     }
     for (size_t i = 0; i < COUNT_OF(essential); i++) {
         if (rule_hides(rule, slice_of(essential[i].text, essential[i].size))) {

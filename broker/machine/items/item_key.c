@@ -1,11 +1,11 @@
-/* The keys of items. */
+/* Builds and classifies the keys of items (items.h). */
 #include "broker/machine/items/items.h"
 #include "common/remoting/names.h"
 
 struct item_key item_key(enum item_kind kind, struct slice name)
 {
     ASSERT(name.size < ITEM_KEY_MAX);
-    struct item_key key; // Zeroing it would be a noticeable part of a send.
+    struct item_key key; // Left uninitialized, because zeroing it would slow down every send.
     key.size = 1 + name.size;
     key.bytes[0] = (uint8_t)kind;
     if (name.size > 0) {
@@ -22,7 +22,7 @@ struct item_key life_key(enum item_kind kind, struct slice name)
 
 struct slice deletion_subject(struct slice key)
 {
-    enum { AT_SUBJECT = 3 }; // After the kind and the number of the broker group.
+    enum { AT_SUBJECT = 3 }; // The subject follows the kind byte and the broker group's number.
     bool valid =
         key.size > AT_SUBJECT + 1 && key.size <= AT_SUBJECT + 1 + NAME_MAX_SIZE &&
         (key.data[AT_SUBJECT] == ITEM_TOPIC || key.data[AT_SUBJECT] == ITEM_CONSUMER_GROUP);

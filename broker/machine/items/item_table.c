@@ -53,7 +53,7 @@ struct item *item_table_add(struct item_table *table, struct slice key, uint64_t
     return item;
 }
 
-/* The first slot above a sequence number. */
+/* Returns the index of the first slot whose sequence number is above `after`. */
 static size_t slot_after(const struct item_order *order, uint64_t after)
 {
     size_t low = 0;

@@ -7,35 +7,37 @@
 
 struct item_slot {
     uint64_t sequence;
-    struct item *item; /* NULL: it has changed or gone since. */
+    struct item *item; /* NULL if the item has since been changed or removed. */
 };
 
 struct item_order {
-    struct item_slot *slots; /* Ascending, once item_table_sort() has run. */
+    struct item_slot *slots; /* In ascending sequence order, once item_table_sort() has run. */
     size_t count;
     size_t capacity;
     size_t tombstones;
-    uint64_t buried; /* No tombstone has this sequence number or a lower one. */
+    /* The search for the oldest tombstone starts after this sequence number: none is at or below
+     * it. */
+    uint64_t buried;
 };
 
-/* Zeroed and with `dirty` initialized, it is empty and valid. */
+/* A zeroed table whose `dirty` list is initialized is valid and empty. */
 struct item_table {
     struct map items;
     struct item_order orders[ITEM_CLASSES];
-    size_t size;       /* Bytes of keys and values. */
-    uint64_t sequence; /* The last one that was given. */
+    size_t size;       /* The total size of all keys and values, in bytes. */
+    uint64_t sequence; /* The last sequence number assigned to an item. */
     struct list dirty; /* Items that the next checkpoint writes. */
 };
 
 void item_table_close(struct item_table *table);
-/* Copies. The key is valid and not in the table. */
+/* Adds an item, copying the key and the value. The key must be valid and not in the table yet. */
 struct item *item_table_add(struct item_table *table, struct slice key, uint64_t sequence,
                             bool present, struct slice value);
 void item_table_remove(struct item_table *table, struct item *item);
-/* Call after adding items in another order than that of their sequence numbers. */
+/* Restores the order by sequence number. Call after adding items in any other order. */
 void item_table_sort(struct item_table *table);
 struct item *item_table_next(const struct item_table *table, enum item_class class, uint64_t after);
-/* The class must have one. */
+/* Returns the tombstone with the lowest sequence number. The class must have a tombstone. */
 struct item *item_table_oldest_tombstone(struct item_table *table, enum item_class class);
 
 #endif

@@ -1,5 +1,6 @@
-/* Replicated users. A record is opaque here (broker/core/access/user_record.h), so that replaying
- * the log does not depend on how a release validates policies. Loop thread only. */
+/* The replicated users. The state machine treats a user's record (broker/core/access/user_record.h)
+ * as opaque bytes, so that replaying the log does not depend on how a release validates policies.
+ * Loop thread only. */
 #ifndef BROKER_MACHINE_ITEMS_USERS_H
 #define BROKER_MACHINE_ITEMS_USERS_H
 
@@ -10,21 +11,21 @@ enum { USERS_MAX = 4096, USER_RECORD_MAX = LIMITS_PICK(256, 16) * 1024 };
 
 struct machine;
 
-/* Valid until the next apply. */
+/* One replicated user. A pointer to it is valid until the next apply. */
 struct stored_user {
-    struct map_node node; /* By name. */
-    uint64_t revision;    /* Index of the entry that wrote it. */
+    struct map_node node; /* In machine.users, keyed by the user's name. */
+    uint64_t revision;    /* The index of the entry that last wrote this user. */
     struct slice record;
     /* private from here */
     bool dirty;
-    struct slice key; /* Family, name. */
-    struct slice row; /* Revision, record. */
+    struct slice key; /* The key in the store: the byte KEY_USER, then the name. */
+    struct slice row; /* The value in the store: the revision, then the record. */
     uint8_t bytes[];
 };
 
 const struct stored_user *machine_user_find(const struct machine *machine, struct slice name);
 const struct map *machine_users(const struct machine *machine);
-/* Changes with every change of a user. Not replicated. */
+/* Returns a counter that changes whenever any user changes. It is not replicated. */
 uint64_t machine_users_version(const struct machine *machine);
 
 #endif

@@ -1,6 +1,8 @@
-/* The value of a life is a u64: the log time of its last use that no queue shows. For a topic that
- * is a half or delayed message, and for a consumer group any progress. A second u64 counts the
- * commits before its birth. */
+/* The items that track when each topic and consumer group was created and last used (lives.h).
+ *
+ * An item's value is two u64s. The first is the log time of the last use that no queue shows: a
+ * half or delayed message for a topic, and any progress for a consumer group. The second is the
+ * number of transactions that the broker group had committed before the creation. */
 #include "broker/machine/metadata/lives.h"
 
 #include "broker/machine/consumers/reader_items.h"
@@ -47,7 +49,8 @@ struct topic_birth machine_topic_birth(const struct machine *machine, struct sli
     return (struct topic_birth){commits == 0 ? 0 : life->stamp, commits};
 }
 
-/* In place, because it is frequent and no other log takes it. */
+/* Records that a topic or consumer group was just used. The item changes in place, without a new
+ * sequence number, because this is frequent and the item is never sent to another group. */
 static void note_use(struct machine *machine, enum item_kind kind, struct slice name)
 {
     struct item *life = life_of(machine, kind, name);
@@ -109,7 +112,8 @@ void lives_follow(struct machine *machine, const struct operation *operation)
         note_message(machine, operation_rest(operation));
     } else if ((traits & TRAIT_CONSUMES) != 0) {
         note_use(machine, ITEM_CONSUMER_GROUP, operation_subject(operation).name);
-    } else if (operation->type == OPERATION_OFFSETS) { // It names many consumer groups.
+        // One OFFSETS operation names many consumer groups.
+    } else if (operation->type == OPERATION_OFFSETS) {
         for (uint32_t i = 0; i < operation->offsets.count; i++) {
             note_use(machine, ITEM_CONSUMER_GROUP, operation->offsets.commits[i].group);
         }
@@ -128,7 +132,7 @@ bool life_ended_by(const struct machine *machine, struct slice key, uint64_t tim
     struct slice name = slice_from(key, 1);
     const struct item *life = life_of(machine, (enum item_kind)key.data[0], name);
     const struct topic *topic = key.data[0] == ITEM_TOPIC ? topic_find(machine, name) : NULL;
-    // The leader has purged the older messages.
+    // The leader has already purged the older messages, so any message that is left is newer.
     for (uint32_t id = 0; topic != NULL && id < topic->queue_count; id++) {
         if (topic->queues[id].offset_first < topic->queues[id].offset_next) {
             return false;

@@ -1,4 +1,5 @@
-/* The feature level has a row only above level 1, so a level 1 store is as its release wrote it. */
+/* Applies and stores the feature level. The store has a row for it only above level 1, so that a
+ * level 1 store keeps the format of the release that wrote it. */
 #include "broker/machine/state/feature.h"
 
 #include "broker/machine/delays/timer_index.h"

@@ -1,5 +1,8 @@
-/* A row of the store is: u64 sequence, u64 stamp, u8 present, value. The row of the family alone
- * holds the last sequence number. */
+/* Applies ITEM operations, and keeps the items of topics, consumer groups and users in step with
+ * other operations (items.h).
+ *
+ * An item's row in the store is: u64 sequence, u64 stamp, u8 present, value. The row whose key is
+ * only KEY_ITEM holds the last sequence number. */
 #include "broker/machine/metadata/machine_item.h"
 
 #include "broker/machine/consumers/reader_items.h"
@@ -55,7 +58,7 @@ void machine_item_value(const struct machine *machine, const struct item *item, 
 
 /* --- Changing ----------------------------------------------------------------------------- */
 
-/* A user who gets the name later must not inherit them. */
+/* Deletes a deleted user's quotas, so that a later user of the same name does not inherit them. */
 static void end_quotas(struct machine *machine, struct slice user, uint64_t stamp)
 {
     struct item_key key = {.size = QUOTA_KEY_AT_NAME + user.size, .bytes = {ITEM_QUOTA}};
@@ -76,7 +79,9 @@ static void store(struct machine *machine, struct slice key, uint64_t stamp, boo
     if (!present && key.data[0] == ITEM_USER && machine->feature_level >= FEATURE_LEVEL_4) {
         end_quotas(machine, slice_from(key, 1), stamp);
     } else if (!present && key.data[0] == ITEM_READER) {
-        // It keeps its age, which decides where it starts in the groups that the topic came to.
+        // If the consumer group still has offsets here, record it as a reader again, with a stamp
+        // close to the old one. The stamp decides where it starts in broker groups that got the
+        // topic later.
         reader_confirm(machine, slice_from(key, 1), stamp);
     }
 }
@@ -92,7 +97,8 @@ static void follow(struct machine *machine, enum item_kind kind, struct slice na
     struct item_key key = item_key(kind, name);
     const struct item *item = machine_item_find(machine, item_key_slice(&key));
     bool was_present = item != NULL && item->present;
-    // Deleting an unknown user counts, because another group may have it.
+    // Deleting an unknown user still leaves a tombstone, because another broker group may have that
+    // user.
     if ((weak && was_present) || (!present && item == NULL && kind != ITEM_USER)) {
         return;
     }
@@ -193,7 +199,8 @@ static enum status take_user(struct machine *machine, struct slice name, struct 
     if (value.size > USER_RECORD_MAX || memchr(name.data, 0, name.size) != NULL) {
         return STATUS_MALFORMED;
     }
-    // A new revision would fail an edit that is under way, to no purpose.
+    // Leave an unchanged user alone, because a new revision would needlessly fail an edit that is
+    // under way.
     if (user == NULL || !slice_equals(user->record, value)) {
         user_change(machine,
                     &(struct operation_user_put){name, user == NULL ? 0 : user->revision, value},
@@ -202,7 +209,8 @@ static enum status take_user(struct machine *machine, struct slice name, struct 
     return result.status;
 }
 
-/* Brings the value into the table where it lives. */
+/* Applies an item's value to the table that holds it: topics, consumer groups or users. For other
+ * kinds, only checks the limits of the item table. */
 static enum status take_value(struct machine *machine, const struct operation_item *put,
                               const struct item *item)
 {
@@ -215,7 +223,8 @@ static enum status take_value(struct machine *machine, const struct operation_it
         return take_consumer_group(machine, name, put->value);
     case ITEM_USER:
         return take_user(machine, name, put->value);
-    case ITEM_TOPOLOGY: // A full record must still be able to retire a group.
+    // Exempt from the limits, so that a full cluster record can still retire a group.
+    case ITEM_TOPOLOGY:
     case ITEM_PUBLISHED:
         return STATUS_OK;
     default:
@@ -226,8 +235,8 @@ static enum status take_value(struct machine *machine, const struct operation_it
     return grows && full ? STATUS_LIMIT : STATUS_OK;
 }
 
-/* Of two changes with one stamp, every log must keep the same: a deletion, else the greater value.
- */
+/* True if the incoming item should replace the stored one. The later stamp wins. On a tie, a
+ * deletion wins and then the greater value, so that every log keeps the same version. */
 static bool beats(const struct machine *machine, const struct operation_item *put,
                   const struct item *item)
 {
@@ -242,8 +251,9 @@ static bool beats(const struct machine *machine, const struct operation_item *pu
     return wins;
 }
 
-/* A mirror's topics and consumer groups follow its source, not the cluster record. Its own version
- * becomes the later one, or the change would come again after the switch. */
+/* Ignores a change to a mirror's topic or consumer group, which follows the mirror's source rather
+ * than the cluster record; returns true if so. The local item gets a later stamp than the change,
+ * or the record would send it again after the mirror takes over. */
 static bool overrule(struct machine *machine, const struct operation_item *put,
                      const struct item *item, uint64_t stamp)
 {
@@ -266,7 +276,8 @@ static enum status take(struct machine *machine, const struct operation_item *pu
     return status;
 }
 
-/* Settings that were written after the order are those of a new life, which begins empty. */
+/* Deletes a topic or consumer group for an ITEM_DELETION. If its settings were written after
+ * `before_ms`, they belong to a re-creation, so it is created again with them, empty. */
 static void end_life(struct machine *machine, struct slice key, uint64_t stamp, uint64_t before_ms,
                      bool whole)
 {
@@ -305,7 +316,7 @@ static enum status carry_out(struct machine *machine, const struct operation_ite
     struct slice subject = deletion_subject(put->key);
     uint64_t before_ms = le64_get(put->value.data);
     bool whole = slice_equals_text(order->value, DELETION_WHOLE);
-    // A mirror follows its source.
+    // A mirror skips the deletion, because its topics and consumer groups follow its source.
     if (!mirror_phase_follows(mirror_standing(machine).phase) &&
         life_ended_by(machine, subject, before_ms)) {
         end_life(machine, subject, put->stamp, before_ms, whole);
@@ -421,7 +432,7 @@ void items_checkpoint(struct machine *machine, struct kv_batch *batch)
     buf_close(&row);
 }
 
-/* The sequence number stands for the value, which may hold a secret. */
+/* Hashes each item's sequence number instead of its value, which may hold a secret. */
 uint64_t items_hash(const struct machine *machine)
 {
     uint64_t hash = machine->items.sequence;
@@ -431,7 +442,7 @@ uint64_t items_hash(const struct machine *machine)
         const struct item *item = CONTAINER_OF(node, struct item, node);
         put_head(item, &head);
         buf_put_le64(&head, item->value.size);
-        if (node->key.data[0] == ITEM_LIFE) { // It changes in place.
+        if (node->key.data[0] == ITEM_LIFE) { // This kind changes without a new sequence number.
             buf_put_slice(&head, item->value);
         }
         hash += machine_item_hash(KEY_ITEM, node->key, buf_slice(&head));

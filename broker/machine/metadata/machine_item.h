@@ -1,10 +1,11 @@
-/* Items inside the machine (items.h). */
+/* What the other parts of the state machine call to maintain items (items.h). */
 #ifndef BROKER_MACHINE_METADATA_MACHINE_ITEM_H
 #define BROKER_MACHINE_METADATA_MACHINE_ITEM_H
 
 #include "broker/machine/machine.h"
 
-/* The feature level is about to reach 3: gives an item to every topic, consumer group and user. */
+/* Gives an item to every topic, consumer group and user. Call just before the feature level reaches
+ * 3. */
 void items_begin(struct machine *machine);
 /* Call after each operation: stamps the topic, consumer group or user that it changed. */
 void items_follow(struct machine *machine, const struct operation *operation,

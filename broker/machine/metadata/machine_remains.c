@@ -1,8 +1,9 @@
-/* The scan of remains.h: first the consumer groups' offsets, then the topics that have none.
+/* The scan for unconsumed messages (remains.h). It visits the consumer groups' offsets first, and
+ * then the topics that have none.
  *
- * A message moves from hidden to visible to consumed, and back to hidden only as a retry, which is
- * stored before its consumer goes on. So a scan misses nothing if it counts the hidden messages at
- * its end and notes what became visible meanwhile. */
+ * A message moves from hidden (delayed or uncommitted) to visible to consumed. It becomes hidden
+ * again only as a retry, which is stored before its consumer goes on. So a scan misses nothing if
+ * it counts the hidden messages at its end and notes how many became visible meanwhile. */
 #include "broker/machine/metadata/remains.h"
 
 #include "broker/machine/consumers/reader_items.h"
@@ -11,7 +12,7 @@
 
 #include <stdlib.h>
 
-enum { LOOKUP_COST = 8 }; /* In queues. */
+enum { LOOKUP_COST = 8 }; /* The cost of one lookup in a scan's budget, which counts queues. */
 
 struct consumed_topic {
     struct map_node node;
@@ -71,7 +72,8 @@ static void note_queue(struct remains_scan *scan, uint32_t id, uint64_t messages
     }
 }
 
-/* What a consumer group has not finished in a topic; without a row, all that is retained. */
+/* Counts the messages that a consumer group has not finished in a topic. If `row` is NULL, that is
+ * every retained message. */
 static struct remains_lag lag_of(const struct step *step, const struct offset_row *row,
                                  struct slice group, const struct topic *topic)
 {
@@ -99,7 +101,8 @@ static void note_lag(struct remains_scan *scan, const struct remains_lag *lag)
     }
 }
 
-/* gRPC consumers look for retries only at broker groups that have their topic. Returns its work. */
+/* Counts the messages in a consumer group's retry topic, and returns the work done. They depend on
+ * the scanned topic, because gRPC consumers look for retries only at broker groups that have it. */
 static size_t count_retries(const struct step *step, struct slice group)
 {
     struct name name;
@@ -127,7 +130,8 @@ static size_t visit_offsets(void *context, const struct offset_row *row, struct 
         return 1;
     }
     const struct topic *topic = topic_find(step->machine, name);
-    // Tools leave offsets behind, and dead letters are counted by topic.
+    // Skip system groups, whose offsets are left behind by tools, and dead-letter topics, which
+    // visit_topic() counts.
     if (topic == NULL || group_is_system(group) || topic_is_dead_letter(name)) {
         return LOOKUP_COST;
     }
@@ -155,7 +159,7 @@ static void visit_topic(const struct step *step, const struct topic *topic)
     }
 }
 
-/* As offsets_scan(). */
+/* Visits all topics in steps. Cursor, budget and results work as in offsets_scan(). */
 static enum status scan_topics(const struct step *step, size_t budget)
 {
     const struct map *topics = &step->machine->topics;
@@ -179,7 +183,8 @@ static enum status scan_topics(const struct step *step, size_t budget)
     return STATUS_OK;
 }
 
-/* Rises with every message that becomes visible in the topic, or anywhere if that is NULL. */
+/* Returns a counter that rises with every message that becomes visible in `topic`, or in any topic
+ * if that is NULL. */
 static uint64_t visible_count(const struct step *step, const struct topic *topic)
 {
     if (topic == NULL) {
@@ -213,7 +218,8 @@ void transactions_remain(const struct machine *machine, struct remains_scan *sca
     }
 }
 
-/* They outlast a topic. */
+/* Counts the contradicted transactions whose message is undelivered. They outlast their topic, so
+ * only a scan of the whole broker group counts them. */
 void contradictions_remain(const struct machine *machine, struct remains_scan *scan,
                            const struct topic *topic)
 {
@@ -256,7 +262,8 @@ static void finish(const struct step *step, const struct topic *topic)
     struct remains_scan *scan = step->scan;
     STATE_RAISE(remains, step->machine, scan, topic);
     uint64_t visible = visible_count(step, topic);
-    // A machine that has replaced another may be behind it.
+    // The count can fall if the state machine was replaced during the scan by one that is further
+    // behind.
     scan->found.arrived =
         visible >= scan->visible ? visible - scan->visible : scan->visible - visible;
     if (topic != NULL) {

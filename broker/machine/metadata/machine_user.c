@@ -1,3 +1,4 @@
+/* Applies USER_PUT, and stores the replicated users (users.h). */
 #include "broker/machine/items/users.h"
 #include "broker/machine/machine_internal.h"
 
@@ -34,7 +35,8 @@ void user_change(struct machine *machine, const struct operation_user_put *put,
 {
     struct stored_user *user = find(machine, put->name);
     if (put->revision != (user == NULL ? 0 : user->revision)) {
-        // The cluster record may have brought the same change from another group.
+        // Treat a conflict as success if the user already has this record: the cluster record may
+        // have brought the same change from another group.
         bool done = machine->feature_level >= FEATURE_LEVEL_3 &&
                     slice_equals(put->record, user == NULL ? (struct slice){0} : user->record);
         result->status = done ? STATUS_OK : STATUS_BUSY;
@@ -83,8 +85,8 @@ void users_checkpoint(struct machine *machine, struct kv_batch *batch)
     }
 }
 
-/* The revision stands for the record: the status shows this hash, and it must not depend on a
- * secret. */
+/* Hashes each user's revision instead of its record, because the status shows this hash and it must
+ * not depend on a secret. */
 uint64_t users_hash(const struct machine *machine)
 {
     uint64_t hash = 0;

@@ -1,6 +1,6 @@
-/* What would be lost with some queues of a topic, with a topic, or with the whole broker group.
- * A scan takes steps of bounded work, and entries may be applied between them. It only reads the
- * state. Loop thread only. */
+/* Counts the "remains": the messages that would be lost by deleting some queues of a topic, a
+ * topic, or the whole broker group. A scan takes steps of bounded work, and entries may be applied
+ * between them. It only reads the state. Loop thread only. */
 #ifndef BROKER_MACHINE_METADATA_REMAINS_H
 #define BROKER_MACHINE_METADATA_REMAINS_H
 
@@ -8,49 +8,60 @@
 
 enum {
     REMAINS_LAGS_MAX = 16,
-    REMAINS_STEP = 16384, /* A budget that suits one loop iteration. */
+    /* A budget for machine_remains_step(), in queues, that suits one loop iteration. */
+    REMAINS_STEP = 16384,
 };
 
-/* Messages. Those that several consumer groups await count once for each. */
+/* Counts of messages that a deletion would lose. A message that several consumer groups await
+ * counts once for each. */
 struct remains {
-    uint64_t unread; /* By consumer groups that read the topic (readers.h); also retry topics. */
-    uint64_t unacknowledged; /* Popped. */
-    uint64_t unconsumed;     /* Retained in topics where no consumer group has offsets. */
-    /* For one whole topic: in the retry topics of its consumer groups, in any state. Those mix
-     * topics, so they may be another topic's. */
+    /* Not yet read by a consumer group that reads the topic (readers.h). Includes retry topics. */
+    uint64_t unread;
+    uint64_t unacknowledged; /* Popped and not yet acknowledged. */
+    uint64_t unconsumed;     /* Retained in topics in which no consumer group has offsets. */
+    /* Only in a scan of one whole topic: the messages in its consumer groups' retry topics, in any
+     * state. A retry topic is shared, so some may come from other topics. */
     uint64_t retries;
     uint64_t delayed;
-    uint64_t pending; /* Half messages without a claim, */
+    uint64_t pending; /* Pending half messages that have no open claim. */
     uint64_t expired;
-    uint64_t claims;       /* and those with an open one; of a group, lost commits too. */
-    uint64_t arrived;      /* Became visible during the scan, which may have missed them. */
-    uint64_t dead_letters; /* Unresolved. No consumer will come for them. */
-    int32_t queue_end;     /* For one topic: no queue from this id on holds any of the above. */
+    /* Half messages with an open claim. A scan of the whole broker group adds the contradicted
+     * commits that were never delivered. */
+    uint64_t claims;
+    /* Messages that became visible during the scan, which may have missed them. */
+    uint64_t arrived;
+    uint64_t dead_letters; /* Unresolved dead-letter messages, which no consumer will fetch. */
+    /* Only in a scan of one topic: no queue with this id or a higher one holds a counted
+     * message. */
+    int32_t queue_end;
 };
 
-/* Is nothing left but dead letters? That lasts only while no message can be written. */
+/* True if nothing is left except dead-letter messages. That stays true only while no message can be
+ * written. */
 bool remains_empty(const struct remains *remains);
 
 struct remains_lag {
-    struct name group; /* Empty: the topic has no consumer group. */
+    struct name group; /* The consumer group that lags; empty if the topic has none. */
     struct name topic;
     uint64_t unread;
     uint64_t unacknowledged;
 };
 
 struct remains_scan {
-    struct name topic; /* Empty: the whole broker group. */
+    struct name topic; /* The topic to scan; empty for the whole broker group. */
     int32_t first_queue;
     /* The results, once a step has returned STATUS_OK. */
     struct remains found;
-    uint64_t lag_count; /* All that were found; `lags` has the first REMAINS_LAGS_MAX. */
+    /* The number of lagging pairs of consumer group and topic. `lags` holds the first
+     * REMAINS_LAGS_MAX. */
+    uint64_t lag_count;
     struct remains_lag lags[REMAINS_LAGS_MAX];
     /* private from here */
     enum { REMAINS_BEGIN, REMAINS_OFFSETS, REMAINS_TOPICS } phase;
     struct buf cursor;
     struct map consumed; /* Ids of the topics that have a consumer group. */
     uint64_t topic_id;
-    uint64_t visible; /* How many messages had become visible at the beginning. */
+    uint64_t visible; /* How many messages had become visible when the scan began. */
 };
 
 /* Prepare a scan of a topic's queues from first_queue on, or of everything if `topic` is empty.
@@ -64,8 +75,9 @@ void remains_scan_close(struct remains_scan *scan);
 WARN_UNUSED enum status machine_remains_step(const struct machine *machine,
                                              struct remains_scan *scan, size_t budget);
 
-/* For a kind of state that holds further readers of `parent`, which may be NULL: whether the scan
- * of `topic` has yet to count their messages. Those of a topic that nobody consumes are counted. */
+/* For add-ons with further queues, such as lite topics, that are fed by `parent` (which may be
+ * NULL). True if the scan of `topic` must still count the messages in those queues. If no consumer
+ * group reads `parent`, the scan has already counted them as unconsumed. */
 bool remains_lacks(const struct remains_scan *scan, const struct topic *topic,
                    const struct topic *parent);
 

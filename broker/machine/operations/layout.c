@@ -1,3 +1,5 @@
+/* Encodes, decodes and checks the bodies of operations by walking their lists of fields
+ * (layout.h). */
 #include "broker/machine/operations/layout.h"
 
 #include "broker/machine/operations/map_reader.h"
@@ -7,7 +9,7 @@
 
 /* --- Members ------------------------------------------------------------------------------ */
 
-/* A signed one is extended. */
+/* Reads an integer member as 64 bits, extending the sign of a signed one. */
 static uint64_t integer_get(const struct field *field, const uint8_t *body)
 {
     uint64_t wide = 0;
@@ -29,7 +31,8 @@ static bool integer_fits(const struct field *field, uint64_t value)
     return (field->min == 0 && field->max == 0) || (value >= field->min && value <= field->max);
 }
 
-/* False if the field cannot have that value. */
+/* Writes an integer member. Returns false if the value does not fit the member or the field's
+ * bounds. */
 static bool integer_set(const struct field *field, uint8_t *body, uint64_t value)
 {
     uint32_t narrow = (uint32_t)value;
@@ -72,7 +75,7 @@ static uint32_t element_count(const struct field *array, const uint8_t *body)
     return count;
 }
 
-/* Those that may be stored. Accepts NULL. */
+/* Counts the fields that can be encoded, that is, all but the implied ones. Accepts NULL. */
 static uint32_t field_count(const struct field *fields)
 {
     uint32_t count = 0;
@@ -94,7 +97,7 @@ static uint32_t key_count(const struct field *fields, uint32_t count, const uint
     return count - zero;
 }
 
-// Lists nest as deep as the table says, which no input changes.
+// The recursion is bounded, because the table of operations, not the input, sets the nesting.
 // NOLINTBEGIN(misc-no-recursion)
 
 static bool fields_fit(const struct field *fields, const uint8_t *body)
@@ -240,7 +243,8 @@ static bool value_decode(const struct field *field, struct map_reader *reader, u
         bytes = map_reader_text(reader, VARIANT_SIZE);
         variant = bytes.size == VARIANT_SIZE ? variant_decode(bytes.data) : (struct variant){0};
         memcpy(body + field->at, &variant, sizeof variant);
-        return true; // Unless it has a rule, the map has a key too many.
+        // map_decode() rejects a variant without a rule, because its key should have been left out.
+        return true;
     case FIELD_ARRAY:
         return array_decode(field, reader, body);
     default:
@@ -352,7 +356,8 @@ void layout_encode(const struct layout *layout, const void *body, struct buf *ou
     }
 }
 
-/* The elements of an array that ends its struct may take tens of kilobytes. */
+/* Returns how many bytes of the struct to zero before decoding. An array at the end of the struct
+ * is skipped, because it may take tens of kilobytes. */
 static size_t size_to_clear(const struct layout *layout)
 {
     uint32_t count = layout->form == FORM_MAP ? field_count(layout->fields) : 0;

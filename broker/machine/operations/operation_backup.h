@@ -1,27 +1,32 @@
-/* The operations of backups (backup.h), from feature level 3 on. Integers are little-endian. Pure.
- */
+/* The operations of backup and restore (broker/features/backup), from feature level 3 on. Integers
+ * are little-endian. Pure. */
 #ifndef BROKER_MACHINE_OPERATIONS_OPERATION_BACKUP_H
 #define BROKER_MACHINE_OPERATIONS_OPERATION_BACKUP_H
 
 #include "common/base/buf.h"
 
-/* A field that an action does not name is 0. From BACKUP_CLAIM on, an action fails with
+/* What a BACKUP operation does. Fields that an action does not mention are 0. A writer is the
+ * random id under which one leader uploads; BACKUP_CLAIM and the later actions fail with
  * STATUS_STALE unless `writer` is the current one. */
 enum backup_action {
-    /* `writer` takes over, and `lineage` begins if there is none. STATUS_STALE if a leader of a
-     * later `term` has taken over. */
+    /* `writer` becomes the uploader. If the group has no backup yet, one begins in the archive
+     * folder `lineage`. Fails with STATUS_STALE if a leader of a later `term` has taken over. */
     BACKUP_BEGIN = 1,
-    BACKUP_RESTORED = 2, /* Written by a restore: the group leaves its lineage. */
-    BACKUP_CLAIM = 3,    /* The writer has found no foreign writer, and has signed in. */
-    BACKUP_FORK = 4,     /* It has found one: the group continues in the new `lineage`. */
-    /* The entries from `first_index`, at `first_position`, to `index`, which ends at `position`,
-     * are archived. No later entry is older than `time_ms`. STATUS_STALE unless the archived log
-     * ended with entry `after`. */
+    BACKUP_RESTORED = 2, /* Written by a restore: the group stops using its old archive folder. */
+    /* The uploading leader found no other writer in the archive folder, and has signed in there. */
+    BACKUP_CLAIM = 3,
+    /* The uploading leader found another writer in its archive folder, so the group continues in
+     * the new folder `lineage`. */
+    BACKUP_FORK = 4,
+    /* Records an upload of the entries from `first_index`, which begins at `first_position`, to
+     * `index`, which ends at `position`. No later entry is older than `time_ms`. Fails with
+     * STATUS_STALE unless the archived log ended with entry `after`. */
     BACKUP_LOG = 5,
-    /* A checkpoint of `size` bytes at `index` is archived. It needs the log from `position` on. */
+    /* Records an upload of a checkpoint of `size` bytes at `index`, which needs the log from
+     * `position` on. */
     BACKUP_CHECKPOINT = 6,
     BACKUP_EXPIRE = 7, /* The archived log below `position` is about to be deleted. */
-    BACKUP_REWIND = 8, /* Objects are missing: the upload begins again. */
+    BACKUP_REWIND = 8, /* Objects are missing from the archive, so the upload begins again. */
 };
 
 /* BACKUP body: u8 action, then the other fields in this order. */
@@ -39,24 +44,26 @@ struct operation_backup {
     uint64_t after;
 };
 
-enum { BACKUP_BODY_SIZE = 81, REFILL_PREFIX_SIZE = 14 /* What precedes the topic. */ };
+enum { BACKUP_BODY_SIZE = 81, REFILL_PREFIX_SIZE = 14 /* Bytes before the topic in a REFILL. */ };
 
-/* REFILL appends the messages of a restored topic, with their offsets and store times, to a queue
- * that ends at `offset` or has never had a message. Otherwise it fails with STATUS_MIRROR_OFFSET.
- * Result: message, whose queue_offset is the queue's end.
+/* REFILL appends the messages of a restored topic to a queue, keeping their offsets and store
+ * times. It fails with STATUS_MIRROR_OFFSET unless the queue ends at `offset` or has never had a
+ * message. Its result is a `message` whose queue_offset is the queue's end.
  * Body: u64 offset, u32 queue_id, u16 size and `topic`, `messages`. */
 struct operation_refill {
     int64_t offset;
     int32_t queue_id;
     struct slice topic;
-    struct slice messages; /* Stored messages with IMPORTED_STORE_PORT; may be empty. */
+    /* Stored messages whose store port is IMPORTED_STORE_PORT; may be empty. */
+    struct slice messages;
 };
 
-/* REFILL_LITE, of feature level 4, does that for a topic with lite topics, whose order spans its
- * queues. Each message names its queue and its offset there. One that the queue has already is
- * skipped, and one that would leave a gap fails the operation with STATUS_MIRROR_OFFSET.
- * Body: u16 size and `topic`; `messages`, each after a u64: its offset in its lite topic, which
- * counts only for that topic's first message, or REFILL_NOT_LITE. */
+/* REFILL_LITE (feature level 4) appends the messages of a restored topic that has lite topics,
+ * whose order spans the topic's queues. Each message names its queue and its offset there. A
+ * message that the queue already has is skipped, and one that would leave a gap fails the operation
+ * with STATUS_MIRROR_OFFSET.
+ * Body: u16 size and `topic`, then `messages`. A u64 precedes each message: its offset in its lite
+ * topic, which is used only for that lite topic's first message, or REFILL_NOT_LITE. */
 struct operation_refill_lite {
     struct slice topic;
     struct slice messages;

@@ -1,18 +1,21 @@
-/* The operations of forks (fork.h), both of feature level 4. Pure; any thread. */
+/* FORK and JOIN, the operations that protect consumers when queue offsets are given out again, as
+ * after a restore (fork.h). Both need feature level 4. Pure; any thread. */
 #ifndef BROKER_MACHINE_OPERATIONS_OPERATION_FORK_H
 #define BROKER_MACHINE_OPERATIONS_OPERATION_FORK_H
 
 #include <stdint.h>
 
-/* The log goes on from an earlier state than clients may have seen. */
+/* FORK records that the log continues from an earlier state than clients may have seen. */
 struct operation_fork {
-    uint64_t time_ms; /* Wall clock. The entry's own time is that of the old state. */
+    /* The wall-clock time of the fork, since the entry's own time is that of the old state. */
+    uint64_t time_ms;
 };
 
-/* A consumer has shown that its position in a queue is from after a fork. */
+/* JOIN records that a consumer has shown a position in a queue that dates from after a fork. */
 struct operation_join {
-    uint64_t key;      /* fork_join_key() */
-    uint64_t until_ms; /* Log time at which the watch ends. */
+    uint64_t key; /* Identifies the consumer and the queue; from fork_join_key(). */
+    /* The log time at which the fork's watch ends and this record may be forgotten. */
+    uint64_t until_ms;
 };
 
 #endif

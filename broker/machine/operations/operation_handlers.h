@@ -1,11 +1,12 @@
-/* The functions that OPERATION_TABLE names; the build fails without one of them. Private to
- * broker/machine; loop thread only.
+/* Declares the apply and foresee functions that OPERATION_TABLE names, so that the build fails if
+ * one is missing. Private to broker/machine; loop thread only.
  *
  * An apply function gets a zeroed result, whose status is therefore STATUS_OK.
  *
- * A foresee function does the reads of paged rows that the apply function will do, on the state
- * before its entry. It is repeated until none misses, so it may give up at STATUS_BUSY. It must not
- * stop at a check that an earlier operation of the entry can change. */
+ * A foresee function reads the paged rows that its apply function will read, so that they get
+ * loaded. It sees the state from before the entry. It is called again until no read misses, so it
+ * may give up at STATUS_BUSY. It must not stop at a check whose result an earlier operation of the
+ * same entry can change. */
 #ifndef BROKER_MACHINE_OPERATIONS_OPERATION_HANDLERS_H
 #define BROKER_MACHINE_OPERATIONS_OPERATION_HANDLERS_H
 

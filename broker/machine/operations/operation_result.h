@@ -1,7 +1,8 @@
-/* An operation's result as followers get it and senders' rows keep it, little-endian: u32 status,
- * u8 kind (enum operation_result_kind), u8 flag (duplicate or changed), u8 state, u8 repeated, i64
- * queue_offset (lock: u64 places taken; pop: u64 pop_ms), u64 position, u32 count, i32 queue_id.
- * Pure; any thread. */
+/* Encodes an operation's result, for a follower that forwarded the operation and for the stored
+ * results of numbered operations (senders.h). Little-endian: u32 status, u8 kind (enum
+ * operation_result_kind), u8 flag (duplicate or changed), u8 state, u8 repeated, i64 queue_offset
+ * (lock: u64 places taken; pop: u64 pop_ms), u64 position, u32 count, i32 queue_id. Pure; any
+ * thread. */
 #ifndef BROKER_MACHINE_OPERATIONS_OPERATION_RESULT_H
 #define BROKER_MACHINE_OPERATIONS_OPERATION_RESULT_H
 

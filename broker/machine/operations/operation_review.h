@@ -1,12 +1,16 @@
-/* The operations of feature level 4 that come back to a stored transaction. One layout: u64
- * position of its half message, then the data. Pure; any thread.
+/* The operations of feature level 4 that revisit a stored transaction. They share one body: the u64
+ * position of the half message, then data. Pure; any thread.
  *
- *   RULE      position 0; the names of an identity rule, which holds from the next entry on
- *   IDENTIFY  a variant (identity.h): an open transaction's, under the present rule
- *   YIELD     nothing: its claim gives way to a commit that could not be compared, and is listed
- *   LIST      the message of a noted contradiction, maybe without its body; nothing if it is gone
- *   RESEND    the message of a lost commit, which is stored anew and claims. Result: as HALF
- *   DISMISS   nothing: an operator has dealt with its contradiction */
+ *   RULE      Sets the identity rule from the next entry on. Position 0; data: the header names.
+ *   IDENTIFY  Sets an open transaction's variant (identity.h) under the current rule. Data: the
+ *             variant.
+ *   YIELD     The transaction's claim gives way to a commit that could not be compared with it, and
+ *             is listed as a contradiction. No data.
+ *   LIST      Keeps the message of a noted contradiction. Data: the message, perhaps without its
+ *             body, or nothing if it is gone.
+ *   RESEND    Stores the message of a lost commit again, and opens a claim. Data: the message.
+ *             Result: as HALF.
+ *   DISMISS   An operator has dealt with the transaction's contradiction. No data. */
 #ifndef BROKER_MACHINE_OPERATIONS_OPERATION_REVIEW_H
 #define BROKER_MACHINE_OPERATIONS_OPERATION_REVIEW_H
 
@@ -16,7 +20,7 @@ enum { REVIEW_PREFIX_SIZE = 8 };
 
 struct operation_review {
     uint64_t position;
-    struct slice data; /* Borrowed. */
+    struct slice data; /* Borrowed from the entry. */
 };
 
 #endif

@@ -1,4 +1,4 @@
-/* OPERATION_TABLE as data: each operation's rules and layout. */
+/* Expands OPERATION_TABLE into data: the rules and the layout of each operation. */
 #include "broker/machine/items/items.h"
 #include "broker/machine/items/users.h"
 #include "broker/machine/operations/layout.h"
@@ -8,7 +8,7 @@
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/mirror/mirror_protocol.h"
 
-/* --- What no single field shows ----------------------------------------------------------- */
+/* --- Checks that span several fields ------------------------------------------------------- */
 
 static bool any_body(enum operation_type type, const void *body)
 {
@@ -78,7 +78,8 @@ static bool text_fits(struct slice text, size_t size_max)
     return text.size == 0 || (text.size <= size_max && memchr(text.data, 0, text.size) == NULL);
 }
 
-/* So that every key of the store fits. */
+/* Checks the number and length of the lite queue names, so that every store key built from them
+ * fits. */
 static bool names_fit(enum operation_type type, const struct operation_lite *lite)
 {
     size_t size_max = lite->topic.size == 0 ? NAME_MAX_SIZE : LITE_NAME_MAX;
@@ -133,7 +134,7 @@ static bool mirror_valid(enum operation_type type, const void *body)
 
 /* --- The kinds of fields ------------------------------------------------------------------ */
 
-// A path names a member of struct operation, all of whose bodies begin at one place.
+// `path` names a member of struct operation, whose bodies all begin at the same offset.
 // NOLINTBEGIN(bugprone-macro-parentheses,bugprone-sizeof-expression)
 // clang-format off
 #define MEMBER(path) (((struct operation *)NULL)->path)
@@ -148,7 +149,7 @@ static bool mirror_valid(enum operation_type type, const void *body)
 #define NO_FIELD {.kind = FIELD_END}
 #define ANY_SIZE UINT32_MAX
 
-/* In a map. */
+/* Fields of a body that is encoded as a msgpack map. */
 #define INT(path) {INTEGER(path)}
 #define RANGE(path, low, high) {INTEGER(path), .min = (low), .max = (high)}
 #define UNLESS_ZERO(path, high) {INTEGER(path), .max = (high), .optional = true}
@@ -160,11 +161,12 @@ static bool mirror_valid(enum operation_type type, const void *body)
     {ELEMENTS(path, count), .head = FIELDS(first), .each = FIELDS(__VA_ARGS__)}
 #define IMPLIED(path) {PLACE(path), .kind = FIELD_IMPLIED}
 
-/* In a packed body. */
+/* Fields of a body that is encoded as packed bytes. */
 #define LE(path, bytes) {INTEGER(path), .width = (bytes)}
 #define LE_RANGE(path, bytes, low, high) \
     {INTEGER(path), .width = (bytes), .min = (low), .max = (high)}
-/* For a member of a union, where its own name would mislead in the manual. */
+/* Like LE, but with the label to show in docs/log-operations.md. For a union member whose own name
+ * would mislead there. */
 #define LE_AS(label, path, bytes) {.name = (label), .at = AT(path), .size = sizeof MEMBER(path), \
     .kind = FIELD_UNSIGNED, .width = (bytes)}
 #define ZERO(bytes) {.name = "zero", .kind = FIELD_UNSIGNED, .width = (bytes)}
@@ -173,7 +175,7 @@ static bool mirror_valid(enum operation_type type, const void *body)
 #define REST(path, low, high) SIZED(path, 0, low, high)
 #define SIZED_MAP(...) {.name = "map", .kind = FIELD_MAP, .width = 4, .head = FIELDS(__VA_ARGS__)}
 
-/* In either. */
+/* Fields that both a map and a packed body can have. */
 #define BYTES(path) {PLACE(path), .kind = FIELD_BYTES}
 #define SHOWN(path) {INTEGER(path), .width = 8, .shown = true}
 

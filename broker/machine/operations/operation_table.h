@@ -1,8 +1,9 @@
 /* The log's operations, declared once. Their codecs, dispatch, forwarding rules, prefetching, fuzz
- * target and docs/log-operations.md follow from OPERATION_TABLE.
+ * target and docs/log-operations.md are all generated from OPERATION_TABLE.
  *
- * To add one, declare its struct and its row here, and write its apply function. A row is the log's
- * format: a new meaning is a new row or version, at a new feature level. Pure; any thread. */
+ * To add an operation, declare its struct and its row here, and write its apply function. A
+ * released row is part of the log's format, so a new meaning needs a new row or version, at a new
+ * feature level. Pure; any thread. */
 #ifndef BROKER_MACHINE_OPERATIONS_OPERATION_TABLE_H
 #define BROKER_MACHINE_OPERATIONS_OPERATION_TABLE_H
 
@@ -20,52 +21,61 @@
 #include "common/remoting/attributes/retry_policy.h"
 #include "common/remoting/sends/serial.h"
 
-/* A log that is applied again must come to what it came to at first: so a new meaning is a new
- * version, and all versions are read. Most types have one. The second of
+/* Replaying a log must give the state that it gave the first time. So an operation whose meaning
+ * changes gets a new version, and apply keeps supporting all versions. Most types have only one. In
+ * version 2:
  *
- *   HALF, HALF_DELAYED  is not taken for one that was rolled back; if it is the first one sent
- *                       again, checks begin anew, and answers to earlier ones do not roll it back
- *   OFFSETS             takes no offset beyond the queue's end, and replaces one that is there
- *   GROUP_DELETE        leaves what was popped and not acknowledged to those who pull
- *   RECALL              has the message's UNIQ_KEY no longer recognised
- *   POP                 takes nothing for a group that was told to pull
- *   MODE_PUT            to pull: also returns what was popped by a group that was told nothing
- *   MESSAGE, DELAYED, LITE_MESSAGE  (feature level 4, and only where needed) has been compared
- *                       with the message that has its key in the earlier window (old_window.h) */
+ *   HALF, HALF_DELAYED   is not taken for a retry of a rolled-back half message. A retry of an open
+ *                        one restarts its checks, and responses to earlier checks cannot roll it
+ *                        back.
+ *   OFFSETS              ignores an offset beyond the queue's end, and replaces a stored one that
+ *                        is beyond it.
+ *   GROUP_DELETE         returns unacknowledged popped messages to consumers that pull.
+ *   RECALL               also removes the message's UNIQ_KEY from the deduplication window.
+ *   POP                  takes nothing for a consumer group that was told to pull.
+ *   MODE_PUT             to pull also returns the popped messages of a group that had no mode set.
+ *   MESSAGE, DELAYED,    says that the proposer has compared the message with the one that has its
+ *   LITE_MESSAGE         key in the old window (old_window.h). Feature level 4; only when needed.
+ */
 enum { VERSION_FIRST = 1, VERSION_SECOND = 2 };
 
 enum decision {
-    DECISION_UNKNOWN = 0, /* Nothing is logged for it. */
-    DECISION_COMMIT = 8,  /* MessageSysFlag.TRANSACTION_COMMIT_TYPE */
+    /* The producer does not know the outcome. No operation is logged for this. */
+    DECISION_UNKNOWN = 0,
+    DECISION_COMMIT = 8, /* The value of Apache's MessageSysFlag.TRANSACTION_COMMIT_TYPE. */
     DECISION_ROLLBACK = 12,
-    DECISION_RECHECK = 100, /* SETTLE only: attempts back to 0, due at once, age anew. */
-    DECISION_CLAIM = 101,   /* SETTLE only, feature level 3: a commit that opens a claim. */
+    /* SETTLE only: resets the half message's check count and age, and makes a check due at once. */
+    DECISION_RECHECK = 100,
+    /* SETTLE only, from feature level 3 on: a commit that first asks the other broker groups
+     * whether they hold a copy. */
+    DECISION_CLAIM = 101,
 };
 
-/* MESSAGE body: the stored messages back to back (each begins with its size). Queue offset,
- * physical offset, store time are zero there: apply gives them, reading fills them in. The leader
- * has filled everything else, the queue id too. */
+/* MESSAGE body: stored messages back to back, each beginning with its size. Their queue offset,
+ * physical offset and store time are zero in the log: apply assigns them, and a read fills them in.
+ * The proposer has filled in everything else, including the queue id. */
 
-/* HALF body: u64 first_check_ms (after the entry's time), u32 zero, then one stored message with
- * its *real* topic and queue. Apply takes PGROUP and __transactionId__ from its properties. */
+/* HALF body: u64 first_check_ms (counted from the entry's time), u32 zero, then one stored message
+ * with its real topic and queue. Apply takes PGROUP and __transactionId__ from the message's
+ * properties. */
 enum { HALF_PREFIX_SIZE = 12 };
-/* No half waits longer for a check, whatever its message or the settings say. */
+/* The longest that a half message waits for a check, whatever the message or the settings say. */
 #define CHECK_WAIT_MAX_MS (UINT64_C(366) * 24 * 3600 * 1000)
 
-/* How long a message stays invisible. On the disk: u64 ms, u32 absolute. */
+/* How long a message stays invisible. Encoded as u64 ms, u32 absolute. */
 struct delay {
-    uint64_t ms;   /* After the time of the entry that begins it; 0: not at all. */
-    bool absolute; /* ms is since the epoch instead. */
+    /* Milliseconds after the time of the entry that begins the delay; 0 means no delay. */
+    uint64_t ms;
+    bool absolute; /* If true, `ms` is a time since the Unix epoch instead of a duration. */
 };
 enum { DELAY_SIZE = 12 };
-/* No message is delayed for longer, whatever its delay says. */
+/* The longest that any message is delayed, whatever delay it asks for. */
 #define DELAY_MAX_MS (UINT64_C(366) * 24 * 3600 * 1000)
 
-/* DELAYED body: its delay, then one stored message with its real topic and queue. The stored
- * message's prepared offset is DELAYED_PREPARED_OFFSET, by which readers know that what was made
- * visible later is no half.
- * HALF_DELAYED body: u64 first_check_ms as in HALF, the delay, then one stored message as in HALF.
- */
+/* DELAYED body: the delay, then one stored message with its real topic and queue. The message's
+ * prepared offset is DELAYED_PREPARED_OFFSET, which tells a read that this message became visible
+ * through a delay rather than a commit.
+ * HALF_DELAYED body: u64 first_check_ms, the delay, then one stored message, as in HALF. */
 enum {
     DELAYED_PREFIX_SIZE = DELAY_SIZE,
     HALF_DELAYED_PREFIX_SIZE = 8 + DELAY_SIZE,
@@ -73,66 +83,78 @@ enum {
 };
 
 struct operation_end {
-    uint64_t half_position; /* commitLogOffset */
-    int64_t half_offset;    /* tranStateTableOffset */
-    enum decision decision; /* COMMIT or ROLLBACK */
+    uint64_t half_position; /* The half message's position; commitLogOffset in the request. */
+    int64_t half_offset; /* The half message's dense number; tranStateTableOffset in the request. */
+    enum decision decision; /* DECISION_COMMIT or DECISION_ROLLBACK. */
     bool from_check;
     struct slice producer_group;
-    uint64_t grace_ms; /* Feature level 4: a check-back's rollback is provisional for so long. */
+    /* From feature level 4 on: how long a rollback by check-back stays provisional. */
+    uint64_t grace_ms;
 };
 
 enum { CHECKED_MAX = 512 };
 struct operation_checked {
-    uint64_t next_check_ms; /* After the entry's time; at most CHECK_WAIT_MAX_MS. */
+    /* When the next check is due, counted from the entry's time. At most CHECK_WAIT_MAX_MS. */
+    uint64_t next_check_ms;
     uint32_t count;
     uint64_t half_positions[CHECKED_MAX];
 };
 
-/* Why an open claim cannot go on without an operator. */
+/* Why a claim, which asks the other broker groups for the right to deliver a transaction, cannot go
+ * on without an operator. */
 enum claim_halt {
     HALT_NONE = 0,
     HALT_TOPIC_DELETED = 1,
-    HALT_IN_DOUBT = 2, /* Another group no longer knows whether it has committed a twin. */
+    /* Another broker group no longer knows whether it has committed a copy of the transaction. */
+    HALT_IN_DOUBT = 2,
 };
 
 struct operation_expire {
     uint64_t half_position;
-    bool age;             /* Too old, else too many checks. */
-    enum claim_halt halt; /* Feature level 3: it expires an open claim, and nothing else. */
+    bool age; /* True if the half message is too old; false if it has had too many checks. */
+    /* From feature level 3 on. Unless it is HALT_NONE, the operation expires only a half message
+     * with an open claim. */
+    enum claim_halt halt;
 };
 
 struct operation_settle {
     uint64_t half_position;
-    enum decision decision; /* Any but UNKNOWN. */
+    enum decision decision; /* Any value but DECISION_UNKNOWN. */
 };
 
-/* Result: STATUS_OK grants the claim; STATUS_EXISTS says that this group delivers the message;
- * STATUS_BUSY that it holds an open half message which cannot be compared yet. */
+/* CLAIM: another broker group asks for the right to deliver a transaction. Results: STATUS_OK
+ * grants the claim; STATUS_EXISTS means that this group delivers the message; STATUS_BUSY means
+ * that this group has an open half message that cannot be compared with it yet. */
 struct operation_claim {
     uint8_t identity[TRANSACTION_IDENTITY_SIZE];
-    bool outranks;          /* The claimant wins if both groups are claiming. */
-    struct variant variant; /* Feature level 4 in both groups; else zeroed. */
+    bool outranks; /* True if the requesting group wins when both groups claim the transaction. */
+    /* The digest of the message. Zeroed unless both groups have feature level 4. */
+    struct variant variant;
 };
 
 struct operation_resolve {
     uint64_t half_position;
-    bool granted; /* By every other group; otherwise the half message is a duplicate. */
+    /* True if every other broker group granted the claim. Otherwise the half message ends as a
+     * duplicate. */
+    bool granted;
 };
 
-/* What runs under the name of another broker group. */
+/* What kind of broker runs under the name of another broker group. */
 enum peer_kind {
-    PEER_FORGOTTEN = 0, /* In an operation only: removes the group. */
-    PEER_UNKNOWN = 1,   /* It has not responded yet. */
-    PEER_FOREIGN = 2,   /* Not raftmq: it takes no part in claims. */
+    PEER_FORGOTTEN = 0, /* Used only in a PEER operation, which then forgets the group. */
+    PEER_UNKNOWN = 1,   /* The group has not responded yet. */
+    PEER_FOREIGN = 2,   /* The group is not raftmq, so it takes no part in claims. */
     PEER_RAFTMQ = 3,
 };
 
-/* Result: STATUS_LIMIT if PEERS_REMEMBERED_MAX others are known. */
+/* PEER records what is known of another broker group. Fails with STATUS_LIMIT if
+ * PEERS_REMEMBERED_MAX other groups are known already. */
 struct operation_peer {
     struct slice name;
     enum peer_kind kind;
-    uint64_t clock_ms; /* A time that its log has reached; 0: none is known. */
-    bool complete;     /* At that time it still knew every commit that it had made. */
+    uint64_t clock_ms; /* A time that the other group's log has reached; 0 if none is known. */
+    /* At `clock_ms`, the other group still remembered every commit that it had made. */
+    bool complete;
 };
 
 struct offset_commit {
@@ -140,12 +162,15 @@ struct offset_commit {
     struct slice topic;
     int32_t queue_id;
     int64_t offset;
-    bool reset; /* May go back, and is held; otherwise offsets only rise. */
+    /* A reset may lower the offset, and holds it until a consumer commits that value. Other commits
+     * only raise it. */
+    bool reset;
 };
 
 struct operation_offset_set {
-    struct offset_commit commit; /* Never a reset. */
-    uint64_t deadline_ms;        /* Log time after which it no longer lowers the offset. */
+    struct offset_commit commit; /* `commit.reset` is always false. */
+    /* The log time after which this operation may no longer lower the offset. */
+    uint64_t deadline_ms;
 };
 
 enum { OFFSETS_MAX = 1024 };
@@ -156,7 +181,7 @@ struct operation_offsets {
 
 enum { TOPIC_ATTRIBUTES_MAX = 4096, UNIQUE_WINDOW_MAX_S = 24 * 3600 };
 
-/* The fields of TopicConfig. */
+/* The fields of Apache's TopicConfig. */
 struct topic_spec {
     struct slice name;
     int32_t read_queue_count;
@@ -164,17 +189,20 @@ struct topic_spec {
     int32_t perm;
     int32_t sys_flag;
     bool order;
-    bool multi_tag;          /* topicFilterType MULTI_TAG */
-    struct slice attributes; /* JSON object text, "" = {}; at most TOPIC_ATTRIBUTES_MAX. */
-    int32_t unique_window_s; /* For how long a UNIQ_KEY is recognised; 0: it is not. */
+    bool multi_tag; /* True if topicFilterType is MULTI_TAG. */
+    /* The text of a JSON object, at most TOPIC_ATTRIBUTES_MAX bytes. Empty means {}. */
+    struct slice attributes;
+    /* For how many seconds the topic deduplicates messages by UNIQ_KEY; 0 turns that off. */
+    int32_t unique_window_s;
 };
 
 struct operation_topic_put {
     struct topic_spec config;
-    bool create_only; /* Auto-creation: an existing topic is left as it is, with STATUS_OK. */
+    /* For auto-creation: an existing topic is left unchanged, and the result is STATUS_OK. */
+    bool create_only;
 };
 
-/* The fields of SubscriptionGroupConfig that mean something here; the rest of the JSON is kept. */
+/* The fields of Apache's SubscriptionGroupConfig that raftmq uses; the rest of the JSON is kept. */
 struct group_spec {
     struct slice name;
     bool consume_enable;
@@ -188,13 +216,17 @@ struct group_spec {
     bool notify_changes;
     int32_t sys_flag;
     int32_t consume_timeout_minutes;
-    struct retry_policy retry_policy; /* Other than the default: feature level 2. */
-    struct slice attributes;          /* As kept (group_attributes.h). Any: feature level 3. */
+    struct retry_policy retry_policy; /* Any policy but the default needs feature level 2. */
+    /* In the stored form (group_attributes.h). Must be empty below feature level 3. */
+    struct slice attributes;
 };
 
 struct operation_group_put {
-    struct group_spec config; /* Its attributes are changes to those that the group has. */
-    bool replaces_attributes; /* They are all that it keeps. Not encoded: an ITEM sets it. */
+    /* config.attributes lists changes to the consumer group's current attributes. */
+    struct group_spec config;
+    /* If true, config.attributes is the complete new set. Not encoded: only an ITEM operation sets
+     * it. */
+    bool replaces_attributes;
     bool create_only;
 };
 
@@ -203,47 +235,56 @@ struct operation_group_delete {
     bool clean_offsets;
 };
 
-/* What lies in the log below this position (rounded down to a segment) is no longer wanted. Apply
- * clamps it to what may go. */
+/* CUT trims the log below `position`, rounded down to a segment. Apply lowers the position if some
+ * of those segments are still needed. */
 struct operation_cut {
     uint64_t position;
-    /* Feature level 2: so many segments right below `position` go only because disks are full. */
+    /* From feature level 2 on: this many segments right below `position` are deleted early, only
+     * because disks are full. */
     uint64_t early_segments;
 };
 
 struct operation_clock {
-    uint64_t step_ms; /* By which the log's time has stepped forward, and that is no age. */
-    bool unconfirmed; /* No majority of clocks agrees on the log's time from now on. */
+    /* How far the log's time has jumped forward. Retention and expiry do not count the jump as
+     * age. */
+    uint64_t step_ms;
+    /* True if, from this entry on, no majority of clocks agrees on the log's time. */
+    bool unconfirmed;
 };
 
-/* A visible message whose body lies in an earlier segment (relocation.h). */
+/* Identifies a pin: a visible message that keeps an earlier segment, because its body lies there
+ * (relocation.h). */
 struct pin_id {
-    uint64_t segment; /* Its number. */
+    uint64_t segment; /* The number of the segment that holds the body. */
     uint64_t from;    /* The position of the operation that made the message visible. */
 };
 
-/* RELOCATE body: u64 position, then the stored message, byte for byte.
- * RELOCATE_PINNED has u64 segment and u64 from between them. */
+/* RELOCATE body: u64 position, then the stored message, byte for byte. RELOCATE_PINNED has u64
+ * pin.segment and u64 pin.from between the two. */
 enum { RELOCATE_PREFIX_SIZE = 8, RELOCATE_PINNED_PREFIX_SIZE = 24 };
 struct operation_relocate {
     uint64_t position; /* Where the message was first stored. */
     struct slice message;
-    struct pin_id pin; /* from is 0 in RELOCATE, and only there. */
+    struct pin_id pin; /* Identifies the pin in RELOCATE_PINNED. pin.from is 0 only in RELOCATE. */
 };
 
 enum lock_action {
-    LOCK_TAKE = 1, /* For lease_ms from the entry's time; by the holder: for so long again. */
+    LOCK_TAKE = 1, /* Takes or renews a lease, for `lease_ms` from the entry's time. */
     LOCK_RELEASE = 2,
-    LOCK_EXTEND = 3, /* What had not run out at since_ms: then nobody led, to renew it with. */
+    /* Extends all leases that were still valid at `since_ms`, because the group had no leader to
+     * renew them after that. */
+    LOCK_EXTEND = 3,
 };
 
 enum { LOCK_PLACES_MAX = 64, LOCK_LEASE_MAX_MS = 60 * 60 * 1000 };
 struct operation_lock {
     enum lock_action action;
-    struct slice group; /* Empty, like client and places, to EXTEND. */
+    /* The consumer group. For LOCK_EXTEND it is empty, as are `client` and `places`. */
+    struct slice group;
     struct slice client;
     uint32_t lease_ms;
-    uint64_t since_ms; /* In the log's time; 0 but to EXTEND. */
+    /* For LOCK_EXTEND, the log time since which the group had no leader; otherwise 0. */
+    uint64_t since_ms;
     uint32_t count;
     struct {
         struct slice topic;
@@ -252,51 +293,64 @@ struct operation_lock {
 };
 
 struct operation_fire {
-    uint64_t position; /* Of the stored message. */
+    uint64_t position; /* The position of the delayed message to make visible. */
 };
 
-/* FIRE_DUE body: the three numbers as u64, then the message. They are its key in the schedule. */
+/* FIRE_DUE body: topic_id, due_ms and position as u64, then the message. The three numbers are the
+ * message's key in the schedule. */
 enum { FIRE_DUE_PREFIX_SIZE = 24 };
 struct operation_fire_due {
     uint64_t topic_id;
     uint64_t due_ms;
     uint64_t position;
-    struct slice message; /* If the store held it: it is read from here afterwards. Else empty. */
+    /* The stored message if its body had moved into the store, else empty. Consumers then read it
+     * from this operation. */
+    struct slice message;
 };
 
-/* Who takes it back must know more of it than where it is. */
+/* RECALL takes back a delayed message. The sender must also name its topic and key, so knowing a
+ * position is not enough. */
 struct operation_recall {
-    uint64_t position;       /* Of the stored message. */
-    struct slice topic;      /* Its topic, */
-    struct slice unique_key; /* and its UNIQ_KEY, at most KEY_SIZE_MAX. */
+    uint64_t position;  /* The position of the delayed message. */
+    struct slice topic; /* Must be the topic of the recalled message. */
+    /* Must be the UNIQ_KEY of the recalled message; at most KEY_SIZE_MAX bytes. */
+    struct slice unique_key;
 };
 
-/* Nothing is invisible for longer, whatever a consumer asks for. */
+/* The longest that a popped message stays invisible, whatever the consumer asks for. */
 #define INVISIBLE_MAX_MS (UINT64_C(3) * 24 * 3600 * 1000)
 
 enum { POP_OFFSETS_MAX = 32, POP_FROM_NOWHERE = -1 };
 
-/* Attempt of a pop. Higher values are hashes of an ordered pop's attempt id. */
+/* Special values of operation_pop.attempt. Higher values are hashes of an ordered pop's attempt
+ * id. */
 enum { POP_UNORDERED = 0, POP_ORDERED_NO_ID = 1 };
 
-/* Whoever proposes it has chosen the messages; apply takes all of them or none. */
+/* POP hands messages of one queue to a consumer. The proposer has chosen them, and apply takes all
+ * or none. */
 struct operation_pop {
     struct slice group;
     struct slice topic;
     int32_t queue_id;
-    int64_t from; /* Where the group stands in the queue; POP_FROM_NOWHERE: it never began. */
-    int64_t next; /* Where it is to stand: what lies between and is not popped is passed over. */
-    uint64_t invisible_ms; /* After the entry's time; at most INVISIBLE_MAX_MS. */
-    uint64_t attempt;      /* Other than POP_UNORDERED: POP_ORDERED. */
+    /* The consumer group's current offset in the queue, or POP_FROM_NOWHERE if it has none. */
+    int64_t from;
+    /* The consumer group's new offset. Messages between `from` and `next` that are not in `offsets`
+     * are skipped. */
+    int64_t next;
+    /* How long the messages stay invisible, from the entry's time. At most INVISIBLE_MAX_MS. */
+    uint64_t invisible_ms;
+    uint64_t attempt; /* Any value but POP_UNORDERED makes the operation a POP_ORDERED. */
     uint32_t count;
-    int64_t offsets[POP_OFFSETS_MAX]; /* Rising. Those below `from` come again. */
+    /* The popped offsets, in rising order. Those below `from` are redeliveries. */
+    int64_t offsets[POP_OFFSETS_MAX];
 };
 
-/* One delivery of a message: a later one of the same message has a later time. */
+/* Identifies one delivery of a popped message. A later delivery of the same message has a later
+ * `pop_ms`. */
 struct delivery {
     int32_t queue_id;
     int64_t offset;
-    uint64_t pop_ms; /* What POP, or INVISIBLE, was told. */
+    uint64_t pop_ms; /* The pop_ms in the result of the POP or INVISIBLE that made this delivery. */
 };
 
 enum { ACKS_MAX = 256 };
@@ -311,18 +365,20 @@ struct operation_invisible {
     struct slice group;
     struct slice topic;
     struct delivery delivery;
-    uint64_t invisible_ms; /* From the entry's time on; at most INVISIBLE_MAX_MS. */
-    bool keep_handle;      /* RENEW. */
+    /* How long the message stays invisible, from the entry's time. At most INVISIBLE_MAX_MS. */
+    uint64_t invisible_ms;
+    bool keep_handle; /* True for RENEW, which keeps the delivery's receipt handle valid. */
 };
 
-/* Ends a delivery so that it does not count as an attempt. */
+/* RELEASE ends a delivery without counting it as an attempt. */
 struct operation_release {
-    struct operation_invisible invisible; /* When the message is due; keep_handle is unused. */
+    /* Names the delivery, and says when the message is due again. keep_handle is unused. */
+    struct operation_invisible invisible;
     uint64_t origin; /* In a retry topic, a hash of the message's original topic; else 0. */
 };
 
-/* Stores the message and ends the delivery, both or neither. Body: u32 size of a map like ACK's
- * with one delivery, that map, one stored message. */
+/* DEAD_LETTER stores a dead-letter message and ends the delivery; it does both or neither.
+ * Body: a u32 size and a map like ACK's with one delivery, then one stored message. */
 struct operation_dead_letter {
     struct slice group;
     struct slice topic;
@@ -336,62 +392,75 @@ struct operation_mode_put {
     struct slice group;
     struct slice topic;
     enum request_mode mode;
-    int32_t share_count; /* popShareQueueNum: of how many further members one pops the queues. */
+    /* Apache's popShareQueueNum: each consumer also pops the queues of this many other members. */
+    int32_t share_count;
 };
 
-/* Fails with STATUS_BUSY if the user has changed since the proposer read it. */
+/* USER_PUT replaces or deletes a user. It fails with STATUS_BUSY if the user has changed since the
+ * proposer read it. */
 struct operation_user_put {
     struct slice name;
-    uint64_t revision;   /* Expected; 0: no such user. */
-    struct slice record; /* Empty: delete. */
+    uint64_t revision;   /* The revision that the user must have; 0 if the user must not exist. */
+    struct slice record; /* The new record; an empty one deletes the user. */
 };
 
-/* What `stamp` means, and when the operation fails with STATUS_STALE. */
+/* How an ITEM operation changes an item. Each mode gives `stamp` its own meaning. */
 enum item_mode {
-    ITEM_WRITE = 1, /* Nothing: apply stamps it. Never. */
-    ITEM_MERGE = 2, /* The stamp that another log gave it. If the stored one is not earlier. */
-    ITEM_SWAP = 3,  /* The expected sequence number; 0: there is no item. If that differs. */
-    ITEM_SET = 4,   /* The stamp. Never. */
-    ITEM_DROP = 5,  /* As ITEM_SWAP; removes the item and leaves no tombstone. */
-    /* From feature level 4 on. */
-    /* The stamp. The value begins with a u64, the expected sequence number; else STATUS_BUSY. */
+    ITEM_WRITE = 1, /* Always writes. Apply assigns the stamp, and ignores `stamp`. */
+    /* `stamp` comes from another log. STATUS_STALE if the stored item's stamp wins. */
+    ITEM_MERGE = 2,
+    /* `stamp` is the sequence number that the item must have, or 0 if it must not exist. Otherwise
+     * STATUS_STALE. */
+    ITEM_SWAP = 3,
+    ITEM_SET = 4, /* Always writes, and gives the item the stamp `stamp`. */
+    /* Removes the item and leaves no tombstone. `stamp` must be its sequence number; otherwise
+     * STATUS_STALE. */
+    ITEM_DROP = 5,
+    /* From feature level 4 on: writes the item with the stamp `stamp`. The value begins with a u64,
+     * the sequence number that the item must have; otherwise STATUS_BUSY. */
     ITEM_REPLACE = 6,
-    /* That of the ITEM_DELETION to carry out. If it differs. The value is a u64: the log time from
-     * which on everything is spared. */
+    /* From feature level 4 on: carries out an ITEM_DELETION, whose stamp must be `stamp`; otherwise
+     * STATUS_STALE. The value is a u64 log time, and anything created or used from then on is
+     * spared. */
     ITEM_CARRY_OUT = 7,
 };
 
-/* Further results: STATUS_LIMIT, and those of the operation that changes a topic, a consumer group
- * or a user. */
+/* ITEM changes one item (items.h). Besides the errors of its mode, it can fail with STATUS_LIMIT,
+ * or as the operation that changes a topic, a consumer group or a user would. */
 struct operation_item {
     enum item_mode mode;
     uint64_t stamp;
     struct slice key;
-    struct slice value; /* Empty: delete. */
+    struct slice value; /* The new value; an empty one deletes the item. */
 };
 
-/* Receipts: the responses for these timers went out on connections that stayed open. A recall takes
- * an equal timer without one for a retry's copy (decision 0086). */
+/* RECEIPTS records that the responses to these timers' sends went out on connections that stayed
+ * open. A recall treats an equal timer without a receipt as a copy left by a retry (decision
+ * 0086). */
 enum { RECEIPTS_MAX = 512 };
 struct operation_receipts {
     uint32_t count;
     struct receipt {
         uint64_t position;
-        uint64_t due_ms; /* Within hours. */
-        bool slow;       /* A producer with a short timeout may have given up before. */
+        /* The timer's due time, which only needs to be right to within some hours. */
+        uint64_t due_ms;
+        /* The response was slow, so a producer with a short timeout may have given up first. */
+        bool slow;
     } timers[RECEIPTS_MAX];
 };
 
-/* OWN(NAME, number, member, purpose,
- *     (feature level, version written, highest version, author, gate, result, traits[, subject]),
- *     apply, foresee, valid,
- *     form, fields...)
+/* The table of all operations. Each row has this form:
+ *
+ *   OWN(NAME, number, member, purpose,
+ *       (feature level, version written, highest version, author, gate, result, traits[, subject]),
+ *       apply, foresee, valid,
+ *       form, fields...)
  *
  * OWN gives struct operation the member `struct operation_MEMBER MEMBER`, and defines
- * entry_put_MEMBER(). SHARED uses a member that operation.h lists. The values in parentheses are
- * those of struct operation_row. Code that treats some operations alike asks for one of them, and
- * keeps no list of types. `foresee` reads the paged rows that `apply` will need, and `valid`
- * checks what no single field shows. operations/operation_rows.c defines the kinds of fields. */
+ * entry_put_MEMBER(). SHARED uses a member that operation.h lists. The values in parentheses fill
+ * struct operation_row. Code that treats several operations alike tests one of these values instead
+ * of keeping a list of types. `foresee` reads the paged rows that `apply` will need, and `valid`
+ * checks the rules that span fields. operations/operation_rows.c defines the kinds of fields. */
 // clang-format off
 #define OPERATION_TABLE(OWN, SHARED)                                                               \
     SHARED(MESSAGE, 1, messages, "One message, or the messages of one batch: all or none.",        \
@@ -680,7 +749,7 @@ struct operation_receipts {
         PACKED, SIZED(refill_lite.topic, 2, 1, TOPIC_NAME_DERIVED_MAX),                            \
         REST(refill_lite.messages, 0, ANY_SIZE))
 
-/* Fields that several rows have. */
+/* Lists of fields that several rows of OPERATION_TABLE share. */
 // NOLINTBEGIN(bugprone-macro-parentheses): these are paths of members.
 #define DELAY_FIELDS(of)                                                                           \
     LE_RANGE(of.ms, 8, 1, UINT64_MAX), LE(of.absolute, 4)

@@ -1,3 +1,5 @@
+/* Tables of expiring rows (expiring.h). A row's key holds its table and its generation, so that a
+ * whole generation is one range of keys. */
 #include "broker/machine/paged/expiring.h"
 
 #include "broker/machine/paged/paged.h"
@@ -10,13 +12,14 @@ enum {
     OLDER = 1,
     GENERATIONS = 2,
     HEAD_SIZE = 8 + GENERATIONS * 16,
-    /* Many deleted ranges would slow the store down. */
+    /* The shortest life of a generation, because frequent range deletions would slow the store
+     * down. */
     GENERATION_MIN_MS = LIMITS_PICK(10 * 60 * 1000, 2000),
     ROTATIONS_PER_ENTRY = 8,
 };
 
 struct generation {
-    uint64_t index; /* Of the entry that began it; 0: it has no rows. */
+    uint64_t index; /* The index of the entry that began the generation; 0 if it has no rows. */
     uint64_t until_ms;
 };
 
@@ -88,10 +91,12 @@ bool expiring_get(const struct machine *machine, const struct expiring_key *key,
                   struct expiring_row *row)
 {
     const struct head *head = head_find(machine, key->table);
-    bool missed = false; // It reads on, so that one fetch loads both generations.
+    // The loop continues after a cache miss, so that one fetch loads both generations.
+    bool missed = false;
     for (size_t i = 0; head != NULL && i < GENERATIONS; i++) {
         const struct generation *generation = &head->generations[i];
-        // A put can revive the newer one within an entry, so it is read even if it has expired.
+        // Read the newer generation even if it has expired, because an earlier operation of the
+        // same entry can write to it and so revive it.
         if (generation->index == 0 ||
             (i == OLDER && generation->until_ms <= machine->meta.clock_ms)) {
             continue;
@@ -122,7 +127,8 @@ void expiring_put(struct machine *machine, const struct expiring_key *key, struc
     struct generation *newer = &head->generations[NEWER];
     if (newer->index == 0) {
         newer->index = machine->entry_index;
-        clear_generation(machine, key->table, newer->index); // So that its reads do not miss.
+        // Tell the cache that the new generation is empty, so that reads of it do not miss.
+        clear_generation(machine, key->table, newer->index);
     }
     newer->until_ms = u64_max(newer->until_ms, row.until_ms);
     head->dirty = true;

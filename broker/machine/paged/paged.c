@@ -15,7 +15,7 @@ static void key_copy(struct key *key, struct slice from)
 
 /* --- Reading ------------------------------------------------------------------------------ */
 
-/* STATUS_BUSY: only the store knows. */
+/* Looks a row up in memory. Returns STATUS_BUSY if the store has to be read. */
 static enum status get_resident(struct paged *paged, struct slice key, struct slice *value)
 {
     struct paged_node *node = paged_node_find(paged, key);
@@ -59,7 +59,8 @@ void paged_walk_begin(struct paged_walk *walk, const struct machine *machine, st
     walk->ahead = ahead;
 }
 
-/* Advances to the next row, or with STATUS_BUSY to where only the store knows. */
+/* Advances the walk to the next row in memory. Returns STATUS_BUSY at the first key for which the
+ * store has to be read. */
 static enum status walk_resident(struct paged_walk *walk, struct paged_node **row)
 {
     struct paged *paged = walk->machine->paged;
@@ -83,7 +84,8 @@ static enum status walk_resident(struct paged_walk *walk, struct paged_node **ro
             return STATUS_NOT_FOUND;
         }
         if (slice_compare(node->by_key.key, key_slice(&walk->to)) >= 0) {
-            paged_node_touch(paged, node); // The range is resident only as long as its end is.
+            // Touch the node that ends the range too: evicting it would make the range unknown.
+            paged_node_touch(paged, node);
             return STATUS_NOT_FOUND;
         }
         key_copy(&walk->at, node->by_key.key);
@@ -96,7 +98,7 @@ enum status paged_walk_next(struct paged_walk *walk, struct slice *key, struct s
     struct paged_node *row;
     enum status status;
     while ((status = walk_resident(walk, &row)) == STATUS_BUSY) {
-        // One more, because the first may be the row that the walk has passed.
+        // Load one extra row, because the first may be the one that the walk has already returned.
         status =
             paged_miss(walk->machine, key_slice(&walk->at), key_slice(&walk->to), walk->ahead + 1);
         if (status != STATUS_OK) {
@@ -170,7 +172,7 @@ void paged_delete_range(struct machine *machine, struct slice from, struct slice
     }
 }
 
-/* --- The machine's life ------------------------------------------------------------------- */
+/* --- Apply and checkpoints ----------------------------------------------------------------- */
 
 void paged_know_empty(struct paged *paged)
 {

@@ -1,23 +1,26 @@
-/* Paged rows that are not resident: recorded on the loop, loaded by another thread. */
+/* Loads paged rows that are not in memory. The loop records each miss in a fetch, and another
+ * thread reads the store. */
 #include "broker/machine/paged/paged_table.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
 
 enum {
-    /* Per run, so that fetches take turns. */
+    /* Limits on one paged_fetch_run(), so that a large fetch does not hold up the others. */
     RUN_MISSES_MAX = LIMITS_PICK(4096, 3),
     RUN_SIZE_MAX = LIMITS_PICK(2 * 1024 * 1024, 512),
 };
 
 struct miss {
-    struct list link; /* In `wanted`, then in `loaded`. */
+    struct list link; /* In the fetch's `wanted` list, and then in its `loaded` list. */
     struct slice from;
-    struct slice to; /* Empty: only the row `from`. */
+    struct slice to; /* The end of the range to load; empty to load only the row `from`. */
     uint32_t ahead;
     enum status status;
-    bool whole;      /* The range has no rows but these. */
-    struct buf rows; /* Each u32 size and key, u32 size and value; without `to`, one value. */
+    bool whole; /* `rows` holds all rows of the range. */
+    /* For a range, each row as u32 size and key, u32 size and value. For a single row, only its
+     * value. */
+    struct buf rows;
     uint8_t keys[];
 };
 
@@ -25,12 +28,14 @@ struct paged_fetch {
     struct list link;
     struct paged *paged;
     struct kv *kv;
-    atomic_bool running; /* From the start of a run to its end on the loop. */
-    uint64_t generation; /* The run sees at least this one. */
+    /* True from the start of paged_fetch_run() until the loop has taken its results. */
+    atomic_bool running;
+    /* The store had at least this checkpoint when the fetch's current run began. */
+    uint64_t generation;
     enum status error;
     struct list wanted;
     struct list loaded;
-    struct buf pinned; /* Pointers to nodes. */
+    struct buf pinned; /* An array of pointers to the nodes that this fetch keeps from eviction. */
     size_t size;
 };
 
@@ -85,7 +90,7 @@ static enum status read_range(struct kv *kv, struct miss *miss)
     struct kv_iterator *iterator = kv_iterate(kv, miss->from, miss->to);
     struct slice key;
     struct slice value;
-    // At least two, so that a walk gets beyond the row that it has passed.
+    // Read at least two rows, because the first may be one that the walk has already returned.
     for (uint32_t count = 0; count < 2 || (count < miss->ahead && miss->rows.size < RUN_SIZE_MAX);
          count++) {
         if (!kv_iterator_next(iterator, &key, &value)) {
@@ -138,7 +143,7 @@ static bool is_deleted(const struct paged *paged, struct slice key)
     return false;
 }
 
-/* What is resident is at least as new as what the store gave. */
+/* Caches a loaded row, unless memory already has a version of it, which is at least as new. */
 static struct paged_node *take_row(struct paged *paged, struct slice key, const struct slice *value)
 {
     struct paged_node *node = paged_node_get_sized(paged, key, value == NULL ? 0 : value->size);

@@ -1,5 +1,5 @@
-/* The paged rows' part of the state hash: a snapshot of the store, corrected by the changes that it
- * may lack. */
+/* The paged rows' part of the state hash. It hashes a snapshot of the store, corrected by the
+ * changes in memory that the snapshot may lack. */
 #include "broker/machine/paged/paged_table.h"
 
 #include <stdlib.h>
@@ -7,8 +7,10 @@
 struct paged_hash {
     uint64_t sum;
     struct kv_iterator *iterators[PAGED_FAMILY_COUNT];
-    struct buf changed; /* Hashes of the keys whose stored rows do not count, */
-    struct buf deleted; /* and struct paged_range. */
+    /* The hashes of the keys whose stored rows are outdated by changes in memory. */
+    struct buf changed;
+    /* An array of struct paged_range: deleted ranges that the snapshot may still have. */
+    struct buf deleted;
 };
 
 static uint64_t row_hash(struct slice key, struct slice value)
@@ -90,7 +92,7 @@ void paged_hash_free(struct paged_hash *job)
     for (size_t i = 0; i < PAGED_FAMILY_COUNT; i++) {
         if (job->iterators[i] != NULL) {
             enum status status = kv_iterator_close(job->iterators[i]);
-            (void)status; // It has read nothing.
+            (void)status; // The iterator was never used, so it has no error to report.
         }
     }
     buf_close(&job->changed);

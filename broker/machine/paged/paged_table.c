@@ -1,11 +1,12 @@
-/* Resident nodes: their order, their size and their eviction. */
+/* The nodes of the cache of paged rows: their order, their size and their eviction. */
 #include "broker/machine/paged/paged_table.h"
 
 #include <stdlib.h>
 
 enum {
     CACHE_SIZE_FIRST = LIMITS_PICK(4 * 1024 * 1024, 1024),
-    ALLOCATOR_OVERHEAD = 32, /* With a bucket of the map. */
+    /* Estimated bytes per node for the allocator and a bucket of the map. */
+    ALLOCATOR_OVERHEAD = 32,
 };
 
 static struct paged_node *node_new(uint8_t levels, struct slice key, uint8_t room)
@@ -169,7 +170,8 @@ void paged_node_set(struct paged *paged, struct paged_node *node, const struct s
                                     : (uint8_t *)&node->links[node->levels] + node->by_key.key.size;
     ASSERT(size <= UINT32_MAX);
     if (size > 0) {
-        memmove(to, value->data, size); // It may be borrowed from the old one.
+        // The new value may overlap the old one, from which it can be borrowed.
+        memmove(to, value->data, size);
     }
     if (has_own_value(node)) {
         free(node->value);
@@ -288,7 +290,7 @@ void paged_settle(struct paged *paged, uint64_t generation)
         }
         paged_node_move(paged, node, NODE_CLEAN);
         if (!node->linked && node->pins == 0) {
-            evict(paged, node); // A deleted row is rarely asked for.
+            evict(paged, node); // Evict a deleted row at once, because it is rarely read again.
         }
     }
     LIST_FOREACH(at, &paged->ranges)

@@ -9,7 +9,7 @@ enum { PAGE_KEY_SIZE = 1 + PAGE_REFERENCE_SIZE, SEGMENT_KEY_SIZE = 1 + 8 };
 
 static_assert(PAGE_REFERENCE_SIZE % INDEX_ENTRY_SIZE != 0, "a reference is no chunk");
 
-/* Big-endian, because a reference is also the end of the page's key. */
+/* Encodes in big-endian order, because a reference also forms the end of the page's key. */
 void page_reference_encode(const struct index_page *page, uint8_t to[PAGE_REFERENCE_SIZE])
 {
     be64_put(to, page->segment);
@@ -44,7 +44,7 @@ void index_pages_freeze(struct machine *machine, struct kv_batch *batch)
     pages->segment = machine_segment_newest(machine);
     pages->applied = machine->meta.applied_index;
     const struct index_page kept = {.segment = machine->meta.cut_position / SEGMENT_SIZE};
-    if (kept.segment > pages->retired) { // Also once after a start.
+    if (kept.segment > pages->retired) { // Also true once after startup, when `retired` is still 0.
         uint8_t key[PAGE_KEY_SIZE];
         kv_batch_retire(batch, slice_of(page_key(&kept, key).data, SEGMENT_KEY_SIZE));
         pages->retired = kept.segment;

@@ -5,7 +5,7 @@
 
 enum { HEADER_SIZE = 16, FINGERPRINT_SIZE = 2 };
 
-/* The low bits, since the high ones choose the page. */
+/* Takes the low bits of the hash, because the high bits choose the page. */
 static uint16_t fingerprint_of(uint64_t hash)
 {
     return (uint16_t)hash;

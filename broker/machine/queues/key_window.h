@@ -1,5 +1,6 @@
-/* The part of a topic's window (window.h) for messages with an idempotency key. It has its own
- * table, whose end tells when the homes may change. Private to broker/machine; loop thread only. */
+/* The part of a topic's deduplication window (window.h) for messages with an idempotency key. These
+ * keys have their own table, because the topic's list of home groups may change only once the last
+ * key has expired. Private to broker/machine; loop thread only. */
 #ifndef BROKER_MACHINE_QUEUES_KEY_WINDOW_H
 #define BROKER_MACHINE_QUEUES_KEY_WINDOW_H
 
@@ -12,11 +13,12 @@ static inline bool is_homes_stamp(int64_t queue_offset)
     return (uint64_t)queue_offset >> STAMP_TAG_SHIFT == STAMP_TAG;
 }
 
-/* Does the message have a key that the topic no longer takes here? Apply then rejects it. */
+/* True if the message has an idempotency key that this group no longer accepts, because the topic's
+ * list of home groups changed or its window was removed. Apply then rejects the message. */
 bool key_window_rejects(const struct machine *machine, const struct topic *topic,
                         const struct message *message);
 
-/* As their namesakes in window.h, for stamped messages. */
+/* These work like the window_*() functions in window.h, for messages with an idempotency key. */
 struct arrival key_window_arrival(const struct topic *topic, struct slice bytes);
 bool key_window_repeats(struct machine *machine, const struct arrival *arrival,
                         struct operation_result *result);

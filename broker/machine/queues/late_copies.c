@@ -1,5 +1,6 @@
-/* An application may send a recalled message again. The born time tells that from a late copy: a
- * producer made every failed attempt before the one that was acknowledged. */
+/* Rejects late copies of recalled timers (late_copies.h). An application may send a recalled
+ * message again on purpose. The born time tells that from a late copy, because a producer made
+ * every failed attempt before the one that was acknowledged. */
 #include "broker/machine/queues/late_copies.h"
 
 #include "broker/machine/paged/expiring.h"
@@ -7,12 +8,13 @@
 #include "common/remoting/properties.h"
 
 enum { ROW_RECALLED = 0, ROW_CANCELLED = 1, ROW_RETRIED = 2 };
-/* Born time, position and born host; due and born times of a key's latest cancellations; a born
+/* The sizes of the rows' values. ROW_RECALLED has a born time, a position and a born host.
+ * ROW_CANCELLED has the due and born times of a key's last 8 cancellations. ROW_RETRIED has a born
  * time. */
 enum { RECALLED_SIZE = 24, TIMES_SIZE = 16, CANCELLED_SIZE = 8 * TIMES_SIZE, RETRIED_SIZE = 8 };
 
-/* By id, so that bans end with their topic. Id 0 has those of topics that a late copy
- * may yet create. */
+/* Returns the table of a topic's recalls. It goes by the topic's id, so that bans end with their
+ * topic. Id 0 holds the bans for missing topics, which a late copy may still create. */
 static uint64_t table_of(const struct machine *machine, struct slice name)
 {
     const struct topic *topic = topic_find(machine, name);
@@ -26,13 +28,14 @@ static struct expiring_key key_of(const struct machine *machine, struct slice to
     return (struct expiring_key){table_of(machine, topic), kind, slice_of(name, size), 0};
 }
 
-/* NULL if there is no such row. */
+/* Returns the row's value, or NULL if there is no such row. */
 static const uint8_t *get(const struct machine *machine, struct expiring_key key, size_t size)
 {
     struct expiring_row row;
     struct expiring_key unborn = key;
     unborn.table = TABLE_OF_RECALLS(0);
-    // Both are always read, because foresight cannot know whether the entry deletes the topic.
+    // Always read both the topic's table and the one for missing topics, because machine_foresee()
+    // cannot know whether the entry will delete the topic.
     bool early = expiring_get(machine, &unborn, size, &row);
     return expiring_get(machine, &key, size, &row) ||
                    (early && expiring_get(machine, &unborn, size, &row))
@@ -138,7 +141,9 @@ static bool has_recalls(const struct machine *machine, struct slice topic)
             expiring_until_ms(machine, TABLE_OF_RECALLS(0)) > 0);
 }
 
-/* Some producers stamp every message with one old time. Their connection still keeps an order. */
+/* True if the message was born no later than a recalled one with this digest. A very old born time
+ * on the recalled message's own connection is exempt: some producers stamp every message with one
+ * old time, and a connection keeps its sends in order. */
 static bool is_banned(const struct machine *machine, const struct message *message,
                       struct message_digest digest)
 {
@@ -152,7 +157,8 @@ static bool is_banned(const struct machine *machine, const struct message *messa
 bool late_copy_is_recalled(const struct machine *machine, const struct message *message)
 {
     struct slice time;
-    // A copy that arrives after its time is no longer delayed.
+    // Also check for the delivery time property, because a copy that arrives after that time is not
+    // marked as delayed.
     if (!has_recalls(machine, message->topic) ||
         (message->prepared_offset != DELAYED_PREPARED_OFFSET &&
          !properties_find(message->properties, PROPERTY_TIMER_DELIVER_MS, &time))) {

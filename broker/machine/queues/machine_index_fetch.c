@@ -1,31 +1,34 @@
-/* Index entries that are not in memory: recorded on the loop, loaded by another thread. An entry
- * never changes and topic ids are never reused, so what was loaded stays true. */
+/* Loads queue index entries that are not in memory. The loop records each miss, and another thread
+ * reads the store. An entry never changes and topic ids are never reused, so a loaded entry cannot
+ * become stale. */
 #include "broker/machine/machine_internal.h"
 
 #include <stdlib.h>
 
-/* Per run, so that a request over thousands of queues takes turns with the others. */
+/* The most misses that one run loads, so that a request over thousands of queues does not hold up
+ * the others. */
 enum { RUN_MISSES_MAX = LIMITS_PICK(16, 2) };
 
 struct miss {
     struct map_node node;
-    struct list link; /* In `wanted`, then in `loaded`. */
+    struct list link; /* In the fetch's `wanted` list, and then in its `loaded` list. */
     struct index_place place;
-    enum status status;       /* STATUS_BUSY until it is loaded. */
-    struct index_chunk chunk; /* Only between the run and its end. */
+    enum status status;       /* STATUS_BUSY until the entries are loaded. */
+    struct index_chunk chunk; /* Holds data only between index_fetch_run() and index_fetch_end(). */
     uint32_t count;
     struct index_entry entries[];
 };
 
 struct index_fetch {
     struct kv *kv;
-    struct map misses; /* By place. */
+    struct map misses; /* struct miss, keyed by its index_place. */
     struct list wanted;
     struct list loaded;
     size_t size;
 };
 
-/* Keys fall as offsets rise, so the first key from the offset on begins at or before it. */
+/* Chunk keys sort by falling offset, so the first key from this offset on belongs to the chunk that
+ * begins at or before the offset. */
 enum status index_chunk_read(struct kv *kv, const struct index_place *place,
                              struct index_chunk *chunk)
 {
@@ -123,7 +126,8 @@ static void miss_resolve(struct machine *machine, struct miss *miss)
     const struct index_place *place = &miss->place;
     struct topic *topic = topic_by_id(machine, place->topic_id);
     if (topic == NULL || place->offset < queue_local_first(&topic->queues[place->queue_id])) {
-        miss->status = STATUS_NOT_FOUND; // Deleted meanwhile, so nobody asks for it again.
+        // The entry was deleted during the read, so no request will ask for it again.
+        miss->status = STATUS_NOT_FOUND;
     } else if (miss->status == STATUS_NOT_FOUND) {
         miss->status = machine_note_damage(machine);
     } else if (miss->status == STATUS_OK) {

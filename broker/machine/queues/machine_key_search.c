@@ -1,19 +1,24 @@
-/* Searches of the key index (machine_key.c): first its entries in memory, then stretch by stretch
- * the runs and filters of one bucket, newest first. */
+/* Searches the key index (machine_key.c), newest entries first. A search reads the entries in
+ * memory, and then the rows of one hash bucket in each partition (a "stretch"). A row is either a
+ * "run" of entries or the filter of a page (key_filter.h). */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/queues/key_rows.h"
 
 enum {
-    /* Of runs in the store, one step of a search: a millisecond or so, if they are in memory. */
+    /* The most rows that one step of a search reads from the store. That takes about a millisecond
+     * if they are cached. */
     STEP_RUNS_MAX = LIMITS_PICK(1024, 4),
-    STRETCH_RUNS = LIMITS_PICK(16, 1), /* To find a bucket in a stretch costs as much as these, */
-    PAGE_RUNS = LIMITS_PICK(16, 1),    /* and so does a page. */
+    /* The cost of seeking to a bucket in another partition, counted in rows. */
+    STRETCH_RUNS = LIMITS_PICK(16, 1),
+    PAGE_RUNS = LIMITS_PICK(16, 1), /* The cost of reading one page, counted in rows. */
 };
 
-/* Walks the rows of one family in the search's bucket and stretch. */
+/* Walks the rows of one key family in the search's current bucket and partition. */
 struct row_cursor {
     enum key_family family;
-    uint32_t stretches; /* From this one up, those that are yet to be searched have no row. */
+    /* Of the partitions still to be searched, those with this number or a higher one have no row of
+     * this family. */
+    uint32_t stretches;
     struct kv_iterator *iterator;
     bool at_row;
     uint64_t time_ms;
@@ -21,14 +26,14 @@ struct row_cursor {
     struct slice value;
 };
 
-/* One call of machine_key_search_run(). */
+/* The state of one call of machine_key_search_run(). */
 struct step {
     struct machine *machine;
     struct key_search *search;
     struct row_cursor runs;
     struct row_cursor filters;
-    uint32_t left; /* Runs that it may still read. */
-    bool more;     /* Older entries can matter. */
+    uint32_t left; /* How many more rows this step may read. */
+    bool more;     /* False once no older entry can match the search. */
 };
 
 static bool search_run(struct key_search *search, const struct key_run *run);
@@ -45,8 +50,8 @@ void machine_key_search_begin(const struct machine *machine, struct slice topic_
     search->next_applied = UINT64_MAX;
 }
 
-/* What gets into the store while a search goes on is younger than what it has seen there: it was in
- * memory when that was searched. */
+/* The first call searches the entries in memory, and notes which checkpoints those cover. Rows that
+ * reach the store later can then be skipped there. */
 bool machine_key_search_prepare(const struct machine *machine, struct key_search *search)
 {
     search->cut_position = machine->meta.cut_position;
@@ -67,7 +72,8 @@ enum status machine_key_search(struct machine *machine, struct key_search *searc
                                                        : STATUS_OK;
 }
 
-/* False when nothing older can matter. Entries come newest first. */
+/* Adds the entry to the results if it matches. Entries must come newest first. Returns false once
+ * no older entry can match. */
 static bool search_add(struct key_search *search, const struct key_entry *entry)
 {
     if (entry->position < search->cut_position || search->count == search->max) {
@@ -118,8 +124,8 @@ static void step_spend(struct step *step, uint32_t runs)
     step->left -= runs < step->left ? runs : step->left;
 }
 
-/* The first row beyond the bucket tells which stretches need no look, so that a family that is not
- * in use costs next to nothing. */
+/* Advances the cursor. The first row beyond the bucket also shows which partitions are empty, so a
+ * key family that is not in use costs almost nothing. */
 static enum status cursor_next(struct step *step, struct row_cursor *cursor)
 {
     const struct key_search *search = step->search;
@@ -154,7 +160,7 @@ static enum status cursor_open(struct step *step, struct row_cursor *cursor)
     return cursor_next(step, cursor);
 }
 
-/* Returns `status`, unless the walk failed. */
+/* Closes the cursor. Returns `status`, or the iterator's error if it had one. */
 static enum status cursor_close(struct row_cursor *cursor, enum status status)
 {
     enum status closed = cursor->iterator == NULL ? STATUS_OK : kv_iterator_close(cursor->iterator);
@@ -171,7 +177,7 @@ static enum status search_page(struct step *step, const struct key_filter *filte
     if (status == STATUS_OK && key_filter_describes(filter, buf_slice(&entries))) {
         step->more = search_row(step->search, buf_slice(&entries));
     } else if (status == STATUS_NOT_FOUND && index_page_is_retired(step->machine->kv, page)) {
-        step->more = false; // Cut since this step began.
+        step->more = false; // Retention has dropped the page since this step began.
         status = STATUS_OK;
     } else if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
         status = machine_note_damage(step->machine);
@@ -201,7 +207,8 @@ static enum status search_filter(struct step *step, const struct row_cursor *cur
 static enum status search_at(struct step *step, const struct row_cursor *cursor)
 {
     struct key_search *search = step->search;
-    // No entry of a run is younger than the run; what is frozen was searched in memory.
+    // No entry is newer than its row, so a row from before begin_ms ends the search. Rows from
+    // unstored_index on are skipped, because their entries were searched in memory.
     step->more = cursor->time_ms >= search->begin_ms;
     if (!step->more || cursor->applied >= search->unstored_index) {
         return STATUS_OK;
@@ -216,7 +223,7 @@ static enum status search_at(struct step *step, const struct row_cursor *cursor)
     return STATUS_OK;
 }
 
-/* The one whose row is next; NULL at the end of the stretch. */
+/* Returns the cursor whose current row is newer, or NULL at the end of the partition. */
 static struct row_cursor *cursor_newer(struct step *step)
 {
     if (step->runs.at_row && step->filters.at_row) {
@@ -225,7 +232,8 @@ static struct row_cursor *cursor_newer(struct step *step)
     return step->runs.at_row ? &step->runs : step->filters.at_row ? &step->filters : NULL;
 }
 
-/* A bucket's rows in one stretch, from where the search stands. STATUS_PENDING: there are more. */
+/* Searches the bucket's rows in the current partition, from where the search stopped. Returns
+ * STATUS_PENDING if the step's budget runs out first. */
 static enum status search_stretch(struct step *step)
 {
     struct key_search *search = step->search;
@@ -247,7 +255,8 @@ static enum status search_stretch(struct step *step)
     return cursor_close(&step->filters, cursor_close(&step->runs, status));
 }
 
-/* A part of it; PENDING: there is more. */
+/* Runs one bounded step of the search in the store. Returns STATUS_PENDING if more steps are
+ * needed. */
 enum status machine_key_search_run(struct machine *machine, struct key_search *search)
 {
     struct step step = {
@@ -260,7 +269,7 @@ enum status machine_key_search_run(struct machine *machine, struct key_search *s
     };
     uint32_t oldest = stretch_of(search->cut_position);
     enum status status = STATUS_OK;
-    // A cut since the last step may have passed where the search stands.
+    // Check the partition first, because a CUT since the last step may have deleted it.
     while (search->stretch >= oldest && (status = search_stretch(&step)) == STATUS_OK &&
            step.more && search->stretch > oldest) {
         search->stretch--;

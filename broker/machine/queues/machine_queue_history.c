@@ -1,4 +1,5 @@
-/* The index of a queue below its local first offset, which the blocks of packs hold. */
+/* Reads the part of a queue's index that lies before the queue's first message in the log. Those
+ * entries are in the blocks of packs. */
 #include "broker/machine/machine_internal.h"
 
 const struct topic *machine_topic_by_id(const struct machine *machine, uint64_t id)
@@ -26,7 +27,9 @@ uint64_t machine_lite_horizon(const struct machine *machine, struct slice name)
     if (name.size == 0 && machine->feature_level >= FEATURE_LEVEL_4) {
         return machine->history.lmq_horizon;
     }
-    if (name.size == 0) { // In the log, an LMQ outlasts the topics that feed it.
+    // Below feature level 4, an LMQ entry lasts while the log has its message, even if its topic
+    // deleted it.
+    if (name.size == 0) {
         return machine->history.lmq_horizon < cut ? machine->history.lmq_horizon : cut;
     }
     const struct topic *topic = topic_find(machine, name);
@@ -64,7 +67,8 @@ enum status queue_history_read(struct machine *machine, const struct queue *queu
     if (status != STATUS_OK) {
         return fail(machine, status);
     }
-    // A run may reach into the log, whose entries have what a read of the log needs.
+    // Stop at the first offset that the log still has, because only the ordinary index entries say
+    // where to read it there.
     int64_t local = queue_local_first(queue);
     for (; *count < max && offset < pack_run_end(&run) && offset < local; offset++) {
         struct pack_entry entry;

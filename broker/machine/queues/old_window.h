@@ -1,5 +1,6 @@
-/* What a group at feature level 4 still has of the earlier window, whose entries lack a digest
- * (decision 0016). Reads no row; nothing fails; loop thread only. */
+/* After an upgrade to feature level 4, a broker group still has its old deduplication window for a
+ * while, whose entries lack a digest (decision 0016). The broker must then compare a message with
+ * the stored one itself. Reads no paged rows; nothing fails; loop thread only. */
 #ifndef BROKER_MACHINE_QUEUES_OLD_WINDOW_H
 #define BROKER_MACHINE_QUEUES_OLD_WINDOW_H
 
@@ -7,11 +8,11 @@
 #include "common/remoting/message.h"
 
 bool machine_old_window_lasts(const struct machine *machine);
-/* True if it has the message's key, but only the stored message can show whether this one is a
- * repeat. *first is then the result for a repeat. */
+/* True if the old window has the message's key, but only a comparison with the stored message can
+ * show whether this is a repeat. *first is then the result to return for a repeat. */
 bool machine_old_window_doubts(const struct machine *machine, const struct message *message,
                                struct operation_result *first);
-/* Is that so of any of these stored messages? */
+/* True if machine_old_window_doubts() holds for any of these stored messages. */
 bool machine_old_window_doubts_any(const struct machine *machine, struct slice messages);
 
 #endif

@@ -1,3 +1,4 @@
+/* Converts between packed entries and the columns in which a page stores them (page_columns.h). */
 #include "broker/machine/queues/page_columns.h"
 
 #include "broker/machine/state/rows.h"
@@ -13,7 +14,7 @@ enum field_type {
     FIELD_8,
     FIELD_32,
     FIELD_64,
-    FIELD_BEHIND, /* 64 bits, stored as the field before it less this one. */
+    FIELD_BEHIND, /* 64 bits, stored as the preceding field minus this one. */
 };
 
 struct field {
@@ -75,7 +76,8 @@ static void field_put(uint8_t *at, enum field_type type, uint64_t value)
     }
 }
 
-/* Bytes that the differences of a field need, to its least value. */
+/* Finds a field's lowest value among the entries, and returns how many bytes the differences from
+ * that value need. */
 static size_t column_width(struct slice entries, size_t step, struct field field, uint64_t *least)
 {
     uint64_t low = UINT64_MAX;
@@ -116,7 +118,7 @@ void page_columns_encode(enum page_kind kind, struct slice entries, struct buf *
     out->size = start + (size_t)(to - header) + PADDING_SIZE;
 }
 
-/* 0 if the value is malformed. */
+/* Returns the number of entries in a stored value, or 0 if it is malformed. */
 static size_t count_of(struct slice value, size_t header_size)
 {
     if (value.size < header_size + PADDING_SIZE || value.data[0] == 0) {

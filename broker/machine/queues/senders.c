@@ -1,4 +1,5 @@
-/* A sender's row: u64 used_ms, expiry_ms and settled; then u64 sequence and result, ascending. */
+/* Stores the results of numbered operations (senders.h). A sender's row has u64 used_ms, expiry_ms
+ * and settled, followed by records of a u64 sequence and a result, in ascending order. */
 #include "broker/machine/queues/senders.h"
 
 #include "broker/machine/machine_internal.h"
@@ -17,7 +18,9 @@ struct sender {
     uint64_t used_ms;
     uint64_t settled;
     struct buf records;
-    size_t first; /* The bytes of `records` that are settled. */
+    /* The offset of the first live record in `records`; the sender no longer awaits those before
+     * it. */
+    size_t first;
 };
 
 static struct key key_of(uint64_t id)
@@ -38,7 +41,7 @@ static uint8_t *record_at(const struct sender *sender, size_t place)
     return sender->records.data + sender->first + place * RECORD_SIZE;
 }
 
-/* How many records lie below a sequence. */
+/* Returns how many of the sender's records have a lower sequence number. */
 static size_t place_of(const struct sender *sender, uint64_t sequence)
 {
     size_t low = 0;
@@ -165,7 +168,7 @@ void senders_record(struct machine *machine, const struct serial *serial, enum o
     }
 }
 
-/* Whether the lack of a result fails to prove that no earlier attempt was applied. */
+/* True if an earlier attempt of this serial may have been applied although no result is stored. */
 static bool is_blind_to(const struct machine *machine, const struct serial *serial)
 {
     uint64_t blind_ms = machine->senders.blind_ms;
@@ -227,7 +230,8 @@ void senders_forget(struct machine *machine)
         if (sender == NULL || sender->expiry.due > machine->meta.clock_ms) {
             return;
         }
-        // In two steps, so that one step of the clock cannot make a busy sender look idle.
+        // An idle sender first gets a short extension and is evicted only after that, so that one
+        // jump of the clock cannot evict a busy sender.
         if (sender->expiry.due == sender->used_ms + SENDER_IDLE_MAX_MS) {
             keep_for(machine, sender, 2 * (uint64_t)SERIAL_AGE_MAX_MS);
         } else {

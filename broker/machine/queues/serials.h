@@ -1,12 +1,14 @@
-/* What processors may ask of the senders' state (senders.h). Loop thread only. */
+/* What request processors may ask about the stored results of numbered operations (senders.h). Loop
+ * thread only. */
 #ifndef BROKER_MACHINE_QUEUES_SERIALS_H
 #define BROKER_MACHINE_QUEUES_SERIALS_H
 
 #include "broker/machine/machine.h"
 
-/* Whether it has a result, so that an operation under it would store nothing. */
+/* True if this serial already has a result, so that an operation with it would store nothing. */
 bool machine_serial_is_used(const struct machine *machine, const struct serial *serial);
-/* Whether a repeat of that age might get no result now, as right after the upgrade. */
+/* True if the group might be unable to tell the outcome of a repeat whose first attempt is `age_ms`
+ * old, as happens right after an upgrade. */
 bool machine_is_blind_to_repeat(const struct machine *machine, uint32_t age_ms);
 
 #endif

@@ -1,6 +1,7 @@
-/* A key's row has the latest message with that key. Earlier ones, which only a reused key has, move
- * to rows by digest. So a new key costs one look-up; and since a library's keys rise, those of one
- * producer share the store's blocks. */
+/* The deduplication window in paged rows (window.h). A key's row holds the latest message with that
+ * key. If a key is reused, the earlier messages move to rows keyed by digest. So a new key costs
+ * one lookup, and because a client library's keys rise, one producer's rows share blocks in the
+ * store. */
 #include "broker/machine/queues/window.h"
 
 #include "broker/machine/paged/expiring.h"
@@ -15,9 +16,10 @@ enum { AT_PRINT = 37, SEEN_SIZE = AT_PRINT + sizeof(struct fingerprint), SECOND_
 #define PROCESS_KNOWN_MS (UINT64_C(32) * 24 * 3600 * 1000)
 
 struct seen {
-    uint64_t kept_ms; /* A key's row outlasts all messages with that key. */
+    /* When the row expires. A key's row is kept as long as any message with that key. */
+    uint64_t kept_ms;
     uint64_t until_ms;
-    uint64_t first_position; /* Of those messages. */
+    uint64_t first_position; /* The position of the first remembered message with this key. */
     uint64_t position;
     int64_t queue_offset;
     int32_t queue_id;
@@ -104,7 +106,8 @@ static bool has_attribute(const struct topic *topic, const char *member)
     return json.size > 0 && memmem(json.data, json.size, member, strlen(member)) != NULL;
 }
 
-/* The operator's word, or else a guess. The topic may be NULL. */
+/* Returns who made the key: as the topic's unique.key.author attribute says, or else as guessed
+ * from the key. `topic` may be NULL. */
 static enum key_author author_in(const struct topic *topic, const struct message *message,
                                  struct slice key)
 {
@@ -184,7 +187,8 @@ static enum key_author author_of(const struct machine *machine, const struct top
     return machine_key_process_known(machine, key) ? AUTHOR_LIBRARY_JUST_NOW : AUTHOR_APPLICATION;
 }
 
-/* Among the messages with its key before the latest. Reads on after a match, as foresight must. */
+/* Looks for the same message among the earlier ones with its key. It keeps reading after a match,
+ * so that machine_foresee() loads every row that apply may need. */
 static bool find_earlier(const struct machine *machine, const struct topic *topic,
                          const struct fingerprint *print, uint64_t since, struct seen *out)
 {
@@ -233,7 +237,8 @@ bool window_repeats(struct machine *machine, const struct arrival *arrival,
     const struct unique *known = unique_find(machine, topic, arrival->key);
     struct message_digest scratch;
     struct seen seen;
-    // The ring has no digests, so the broker has compared a library's message (old_window.h).
+    // The old window has no digests, so it matches only application keys. For a library's key, the
+    // broker compared the messages before proposing (old_window.h).
     if (known != NULL && arrival->author == AUTHOR_APPLICATION) {
         unique_answer(machine, known, result);
         return true;
@@ -317,7 +322,8 @@ void window_foresee(const struct machine *machine, const struct topic *topic,
         return;
     }
     if (expiring_until_ms(machine, TABLE_PROCESSES) > 0) {
-        (void)author_of(machine, NULL, message, key); // The entry may change the attribute.
+        // Pass no topic, because the same entry may change the topic's unique.key.author attribute.
+        (void)author_of(machine, NULL, message, key);
     }
     if (topic != NULL && seen_get(machine, by_key(topic, key, &scratch), &seen)) {
         struct fingerprint print = message_fingerprint(machine_identity_rule(machine), message);

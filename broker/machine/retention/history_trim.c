@@ -1,4 +1,5 @@
-/* What a CUT does to queues that have history, and to the bytes of topics. */
+/* What a CUT does to queues that also have messages in packs, and to each topic's count of bytes in
+ * the log. */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged/paged.h"
 #include "broker/machine/state/feature.h"
@@ -25,8 +26,9 @@ static void gap_add(struct machine *machine, const struct queue *queue, int64_t 
     queue_history_of(queue)->packed = end;
 }
 
-/* Lite topics and LMQs lose all entries below the horizon, so it must not pass retained history.
- * Their readers step over what the trim has taken. */
+/* Raises the topic's horizon, unless the topic still retains messages in packs. Lite topics and
+ * LMQs lose all entries below the horizon, so it must not pass those messages. Their readers then
+ * skip the entries whose messages were trimmed. */
 static void raise_horizon(struct machine *machine, struct topic *topic, uint64_t position)
 {
     bool kept = false;
@@ -47,7 +49,8 @@ uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, u
     ASSERT(queue->offset_first <= local && local <= packed && packed <= queue->offset_next);
     uint64_t lost = end > packed ? (uint64_t)(end - packed) : 0;
     if (end < local) {
-        return 0; // They were discarded, or a mirror's queue has stepped over them.
+        // A DISCARD has already deleted these messages, or a mirror's queue has skipped them.
+        return 0;
     }
     if (lost > 0) {
         raise_horizon(machine, queue->topic, (segment + 1) * SEGMENT_SIZE);
@@ -98,7 +101,7 @@ void segment_usage_foresee(const struct machine *machine, const struct operation
     end = cut->cut.position / SEGMENT_SIZE < end ? cut->cut.position / SEGMENT_SIZE : end;
     for (uint64_t at = machine->meta.cut_position / SEGMENT_SIZE; at < end; at++) {
         struct slice row;
-        (void)usage_get(machine, at, &row); // The scope has it.
+        (void)usage_get(machine, at, &row); // The current index_scope records a miss or an error.
     }
 }
 

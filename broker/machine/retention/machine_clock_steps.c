@@ -1,4 +1,5 @@
-/* CLOCK. The row exists only while it says something, so a group with good clocks has none. */
+/* Applies CLOCK, which records jumps of the log's time (clock_steps.h). The row exists only while
+ * there is a jump or the time is unconfirmed, so a group with good clocks has none. */
 #include "broker/machine/state/clock_steps.h"
 
 #include "broker/machine/machine_internal.h"
@@ -20,9 +21,10 @@ static struct slice row_encode(const struct clock_steps *steps, uint8_t row[ROW_
     return slice_of(row, 1 + (size_t)steps->count * STEP_SIZE);
 }
 
-/* Moving a step to the time of the next one makes the stamps in between younger by its size. This
- * is the step for which that is the smallest part of their age. Always moving the oldest would
- * charge every step since the group began to stamps that are only CLOCK_STEPS_MAX steps old. */
+/* Chooses the clock step to merge into the next one. Merging makes the timestamps between the two
+ * look younger by the step's size, so this picks the step for which that is the smallest share of
+ * their age. Always merging the oldest would pile up every past step on timestamps that are only
+ * CLOCK_STEPS_MAX steps old. */
 static uint32_t cheapest_to_move(const struct clock_steps *steps, uint64_t now_ms)
 {
     enum { PRECISION = 1024 };

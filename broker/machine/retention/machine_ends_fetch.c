@@ -1,4 +1,5 @@
-/* Loads the queue ends that an entry's CUT will need before the entry is applied. */
+/* Before an entry with a CUT is applied, loads the "queue ends" that it needs: the offset that each
+ * queue had reached at the end of each trimmed segment. */
 #include "broker/machine/machine_internal.h"
 
 #include <stdlib.h>
@@ -16,7 +17,8 @@ struct ends_fetch {
     } segments[FETCH_SEGMENTS_MAX];
 };
 
-/* As machine_cut_plan(), but ignoring holds, which the same entry may release. */
+/* Returns how far a CUT may trim. Unlike machine_cut_plan(), it ignores the messages that hold
+ * segments, because the same entry may release them. */
 static uint64_t cut_reach(const struct machine *machine, uint64_t from, uint64_t position)
 {
     uint64_t at = from;

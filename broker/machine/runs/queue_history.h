@@ -1,12 +1,13 @@
-/* History: the messages that a queue retains outside the log, in runs (run.h).
+/* History: the messages that a queue retains outside the log, in packs. A run (run.h) is a range of
+ * one queue's messages in one pack.
  *
- *   offset_first        local first              packed end            offset_next
- *        |  only in packs    |  in packs and the log  |  only in the log    |
+ *   offset_first         local first          packed end           offset_next
+ *   |  only in packs     |  in packs and log  |  only in the log   |
  *
- * A CUT moves the local first offset. It deletes only messages that no pack has; behind older
- * history they leave a gap, which readers step over. DISCARD moves offset_first. The runs that
- * cover a queue are paged rows, so a function that returns a status may fail as paged_get() does.
- * The numbers of queues and topics are resident. Feature level 3. Loop thread only. */
+ * A CUT advances the local first offset. It deletes only messages that no pack has; if older
+ * history exists, they leave a gap that readers skip. DISCARD advances offset_first. A queue's runs
+ * are paged rows, so a function that returns a status may fail as paged_get() does. The offsets and
+ * sizes of queues and topics are always in memory. Needs feature level 3. Loop thread only. */
 #ifndef BROKER_MACHINE_RUNS_QUEUE_HISTORY_H
 #define BROKER_MACHINE_RUNS_QUEUE_HISTORY_H
 
@@ -15,81 +16,87 @@
 
 /* --- Queues and topics -------------------------------------------------------------------- */
 
-/* The first offset that the log has. */
+/* Returns the queue's first offset whose message is still in the log. */
 int64_t queue_local_first(const struct queue *queue);
-/* The first retained offset that no pack has. */
+/* Returns the queue's first retained offset that is not in a pack. */
 int64_t queue_packed_end(const struct queue *queue);
 
 bool topic_has_history(const struct topic *topic);
 
-/* machine_queue_read() gives one such entry for an offset in a gap. */
+/* True for the entry that machine_queue_read() returns for an offset in a gap, whose messages were
+ * deleted. */
 static inline bool index_entry_is_gap(const struct index_entry *entry)
 {
     return entry->size == 0;
 }
 
-/* The offset behind that gap. */
+/* For an entry that stands for a gap, returns the first offset after the gap. */
 static inline int64_t index_gap_end(const struct index_entry *entry)
 {
     return (int64_t)entry->body_position;
 }
 
-/* Position and store time of a retained offset, without reading a pack. Inside a run they are those
- * of the run's first message. */
+/* Gets the position and store time of a retained offset without reading a pack. For an offset in
+ * the middle of a run of packed messages, they are those of the run's first message. */
 WARN_UNUSED enum status machine_queue_peek(struct machine *machine, const struct queue *queue,
                                            int64_t offset, struct index_entry *entry);
-/* The position at queue_packed_end(), and the store time at offset_first, which are remembered. The
- * queue has a message there. */
+/* These get the position of the message at queue_packed_end(), and the store time of the message at
+ * offset_first. Both cache their result. The queue must have a message at that offset. */
 WARN_UNUSED enum status machine_queue_unpacked(struct machine *machine, const struct queue *queue,
                                                uint64_t *position);
 WARN_UNUSED enum status machine_queue_oldest(struct machine *machine, const struct queue *queue,
                                              uint64_t *time_ms);
 
-/* NULL if there is none. */
+/* Both return NULL if there is no such topic or queue. */
 const struct topic *machine_topic_by_id(const struct machine *machine, uint64_t id);
 const struct queue *machine_queue_by_id(const struct machine *machine, uint64_t topic_id,
                                         int32_t queue_id);
 
-/* Bytes that a topic takes, with deleted messages that are not yet freed. */
+/* The bytes that a topic occupies, including deleted messages whose space is not freed yet. */
 struct topic_usage {
-    uint64_t log;   /* Of messages that became visible at feature level 3. */
-    uint64_t store; /* Of blocks in packs. */
+    /* Bytes in the log. Counts only messages that became visible at feature level 3 or later. */
+    uint64_t log;
+    uint64_t store; /* Bytes in packs that are kept in the store. */
     uint64_t archive;
 };
 struct topic_usage topic_usage(const struct topic *topic);
 
-/* No message of the topic was deleted from this position on, and those before are due. */
+/* Returns the topic's horizon: no message at or above this position has been deleted, and those
+ * below it are deleted or about to be. */
 uint64_t topic_horizon(const struct topic *topic);
-/* Whether an LMQ's entry without a feed may be a retained message of this topic. */
+/* True if the topic added messages to LMQs below feature level 4 and still retains messages. An LMQ
+ * entry that names no topic may then be one of them. */
 bool topic_fed_lmqs(const struct topic *topic);
-/* Entries of the topic's lite queues are gone below this; for an empty name, those of the LMQs that
- * have no feed (lmq_feeds.h). */
+/* Returns the position below which the entries of the topic's lite queues are deleted. An empty
+ * name stands for the LMQ entries that name no topic (lmq_feeds.h). */
 uint64_t machine_lite_horizon(const struct machine *machine, struct slice topic);
 
-/* Bytes of the messages in a complete segment that is not cut. */
+/* The bytes of messages in one complete log segment that has not been trimmed. */
 struct segment_usage {
     uint64_t retained;
     uint64_t discarded;
 };
-/* STATUS_NOT_FOUND if it has messages, but from before feature level 3. */
+/* Returns STATUS_NOT_FOUND if the segment's messages predate feature level 3, and so were not
+ * counted. */
 WARN_UNUSED enum status machine_segment_usage(const struct machine *machine, uint64_t number,
                                               struct segment_usage *usage);
 
-/* Up to max expired half messages that were active since a time, and whose bodies lie below `end`.
- * Sets what machine_held_messages() does. */
+/* Lists up to `max` expired half messages that were stored or checked since `since_ms`, and whose
+ * bodies lie below `end`. Sets position, body_position, size and crc. Returns the count. */
 uint32_t machine_expired_messages(const struct machine *machine, uint64_t end, uint64_t since_ms,
                                   uint32_t max, struct index_entry *out);
 
 /* --- Runs --------------------------------------------------------------------------------- */
 
-/* The run that has an offset in [offset_first, packed end). */
+/* Finds the run of packed messages that contains `offset`, which must be in [offset_first,
+ * queue_packed_end()). */
 WARN_UNUSED enum status machine_run_find(const struct machine *machine, const struct queue *queue,
                                          int64_t offset, struct pack_run *run);
-/* The first run, also of deleted messages and topics, whose topic id, queue id and end are at least
- * those. STATUS_NOT_FOUND. */
+/* Finds the first run whose key (topic id, queue id, end offset) is at least the given one,
+ * including runs of deleted messages and topics. STATUS_NOT_FOUND if there is none. */
 WARN_UNUSED enum status machine_run_from(const struct machine *machine, uint64_t topic_id,
                                          int32_t queue_id, int64_t end, struct pack_run *run);
-/* Are all its messages deleted? */
+/* True if all messages of the run have been deleted. */
 bool machine_run_is_dead(const struct machine *machine, const struct pack_run *run);
 
 #endif

@@ -1,7 +1,6 @@
-/* A run is a stretch of consecutive messages of one queue that has been copied out of the log into
- * a pack. The queue's index refers to runs where it no longer refers to the log. Packs themselves
- * belong to broker/features/tiering. Sizes are bytes, and times are milliseconds. Pure; any thread.
- */
+/* A run is a range of consecutive messages of one queue that has been copied out of the log into a
+ * pack. Once the log is trimmed, the queue's index refers to runs instead. Packs themselves belong
+ * to broker/features/tiering. Sizes are in bytes, and times in milliseconds. Pure; any thread. */
 #ifndef BROKER_MACHINE_RUNS_RUN_H
 #define BROKER_MACHINE_RUNS_RUN_H
 
@@ -17,7 +16,7 @@ enum {
     PACK_ENTRY_AT_PLACE = 28,
 };
 
-/* Checked bytes of a pack. */
+/* A range of bytes in a pack, with its checksum. */
 struct pack_range {
     uint32_t at;
     uint32_t size;
@@ -25,25 +24,32 @@ struct pack_range {
 };
 
 struct pack_run {
-    uint64_t pack_id; /* 0: a gap, whose messages were deleted. Not encoded. */
+    /* The pack that holds the run; 0 for a gap, whose messages were deleted. pack_run_encode()
+     * leaves it out. */
+    uint64_t pack_id;
     uint64_t topic_id;
     int32_t queue_id;
     int64_t first;
     uint32_t count;
     struct pack_range block;
-    uint64_t first_position; /* As the index entries of its first and last message say. */
+    /* The positions and store times of the run's first and last message, from their index
+     * entries. */
+    uint64_t first_position;
     uint64_t last_position;
     uint64_t first_ms;
     uint64_t last_ms;
-    uint64_t logged_ms; /* The log's time when it had them all: their age begins here. */
+    /* The log time by which all messages of the run were in the log. Retention counts their age
+     * from this time. */
+    uint64_t logged_ms;
 };
 
 struct pack_entry {
     uint64_t position;
-    uint64_t origin; /* Where it was first stored, as a half or delayed message; else `position`. */
+    /* Where a half or delayed message was first stored. For other messages, equal to `position`. */
+    uint64_t origin;
     uint64_t time_ms;
     int32_t tags_hash;
-    uint32_t at; /* In its block. */
+    uint32_t at; /* The message's byte offset in its block of the pack. */
     uint32_t size;
 };
 
@@ -56,10 +62,11 @@ void pack_range_encode(struct pack_range range, uint8_t *to);
 struct pack_range pack_range_decode(const uint8_t *from);
 
 void pack_run_encode(const struct pack_run *run, uint8_t to[PACK_RUN_SIZE]);
-/* False if the numbers contradict each other. */
+/* Returns false if the decoded fields contradict each other. */
 WARN_UNUSED bool pack_run_decode(const uint8_t from[PACK_RUN_SIZE], struct pack_run *run);
 
-/* The entry of an offset of the run. False if it points outside the block. */
+/* Decodes the index entry of `offset` from the run's `entries`. Returns false if it points outside
+ * the run's block. */
 WARN_UNUSED bool pack_entry_read(const struct pack_run *run, struct slice entries, int64_t offset,
                                  struct pack_entry *entry);
 

@@ -1,8 +1,9 @@
-/* The paged rows of history: runs, and how much each topic grew in a segment of the log.
+/* The store rows of history (queue_history.h): the runs of packed messages, and how much each topic
+ * grew in each log segment.
  *
- *   W  topic id, queue id (4), end offset   u64 pack id, then the run
- *   Y  number of the segment                for each topic that grew in it, u64 id and u64 bytes
- *   Z  enum pack_state_row (1), id          resident: pack_table.c and topic_history.c */
+ *   W  topic id, queue id (4), end offset    u64 pack id, then the run
+ *   Y  number of the segment                 for each topic that grew in it, u64 id and u64 bytes
+ *   Z  enum pack_state_row (1), id           not paged: see pack_table.c and topic_history.c */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged/paged.h"
 #include "broker/machine/runs/history_table.h"

@@ -1,4 +1,5 @@
-/* The resident numbers of a topic's history, and the bytes that it takes.
+/* The in-memory summary of each topic's history (queue_history.h), and the bytes that the topic
+ * occupies. The rows are:
  *
  *   topic  u64 bytes in the log, the store and the archive, u64 bytes in the newest segment,
  *          u64 horizon, u8 feeds an LMQ; after an import at level 5, its u64 end and u64 time
@@ -279,7 +280,8 @@ void topic_histories_checkpoint(struct machine *machine, struct kv_batch *batch)
     }
 }
 
-/* Zeros count as no row: readers make these structs on one replica and not on another. */
+/* An all-zero history hashes like a missing one, because a read can create the struct on one
+ * replica and not on another. */
 uint64_t topic_history_hash(const struct topic *topic)
 {
     static const uint8_t zeros[TOPIC_ROW_MAX];

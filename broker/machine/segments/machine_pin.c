@@ -1,9 +1,10 @@
-/* Pins: the visible messages that keep an earlier segment, listed so that they can be relocated.
+/* A pin is a visible message that keeps an earlier log segment, because its body lies there. Pins
+ * are listed so that the leader can relocate them.
  *
- * From feature level 3 on, an index entry names a body by its original position, and the reader
- * looks up where it is now. A copy lies behind the operation that made its message visible, so it
- * outlasts that reference and pins nothing. Pins and the places of copies are paged rows, which go
- * by whole ranges when their segments do. */
+ * From feature level 3 on, an index entry names a body by its original position, and a read looks
+ * up where the body is now. A copy lies after the operation that made its message visible, so it
+ * outlasts that operation and pins nothing. Pins and the positions of copies are paged rows, which
+ * are deleted by range together with their segments. */
 #include "broker/machine/paged/paged.h"
 #include "broker/machine/segments/segment_tally.h"
 
@@ -86,7 +87,7 @@ void pin_foresee(const struct machine *machine, const struct operation *operatio
     struct slice value;
     struct key key = key_pin(operation->relocate.pin);
     enum status status = paged_get(machine, key_slice(&key), &value);
-    (void)status; // The scope has it.
+    (void)status; // The current index_scope records a miss or an error.
 }
 
 bool pin_delete(struct machine *machine, struct pin_id pin, uint32_t size)
@@ -176,7 +177,7 @@ enum status machine_body_find(const struct machine *machine, uint64_t position, 
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* --- The end of both ---------------------------------------------------------------------- */
+/* --- Deleting pins and copies -------------------------------------------------------------- */
 
 static void delete_below(struct machine *machine, uint8_t kind, uint64_t from, uint64_t to)
 {
@@ -190,7 +191,8 @@ void pins_drop(struct machine *machine, size_t count)
     uint64_t first = machine->meta.log_first / SEGMENT_SIZE;
     bool pins = false;
     uint64_t dropped_from = UINT64_MAX;
-    uint64_t kept_from = (first + count) * SEGMENT_SIZE; // Later copies are of what stays.
+    // Future copies can only be of messages in the segments that stay.
+    uint64_t kept_from = (first + count) * SEGMENT_SIZE;
     for (size_t i = 0; i < machine->segment_count; i++) {
         const struct segment_tally *tally = &machine->segments[i].tally;
         uint64_t *lowest = i < count ? &dropped_from : &kept_from;
@@ -203,7 +205,8 @@ void pins_drop(struct machine *machine, size_t count)
     if (pins) {
         delete_below(machine, ROW_PIN, first, first + count);
     }
-    // Rows from kept_from on go with the segment that has the copy of that position.
+    // Keep the rows from kept_from on. They are deleted with the segment that holds the copy of the
+    // message at kept_from.
     if (dropped_from < kept_from) {
         delete_below(machine, ROW_COPY, dropped_from, kept_from);
     }

@@ -1,7 +1,7 @@
-/* RELOCATE, and the resident table from original positions to copies. It has the messages that were
- * relocated while they were resident themselves; machine_pin.c has the others. A record lives as
- * long as the log has its copy, because the FIRE or END that made the message visible names the
- * original position. */
+/* Applies RELOCATE, and keeps the in-memory table from original positions to copies. The table has
+ * the messages that were themselves in memory when they were relocated; machine_pin.c has the
+ * others. A record lives as long as the log has the copy, because the FIRE or END that made the
+ * message visible names the original position. */
 #include "broker/machine/segments/segment_tally.h"
 
 #include <stdlib.h>
@@ -10,7 +10,8 @@ enum { ROW_SIZE = 12, ROW_DIRTY_SIZE = 32 };
 
 struct relocation {
     struct map_node by_position;
-    struct map_node by_body; /* The map's insertion order is the order of the log. */
+    /* In machine.relocated_bodies, whose insertion order is the order of the log. */
+    struct map_node by_body;
     uint64_t position;
     uint64_t body_position;
     uint32_t size;
@@ -128,7 +129,8 @@ uint32_t segment_list_held(const struct machine *machine, const struct segment *
     return count;
 }
 
-/* NULL if the message holds nothing: it was decided, fired or recalled after the leader read it. */
+/* Returns the link by which a message holds its segment. Returns NULL if it holds none, because it
+ * was decided, fired or recalled after the leader read it. */
 static struct list *hold_find(struct machine *machine, uint64_t position, enum hold_kind *kind)
 {
     struct map_node *node = map_find(&machine->delayed, key_of(&position));
@@ -153,14 +155,16 @@ static void record_move(struct machine *machine, uint64_t position, uint64_t bod
         record_delete(machine, record);
     }
     record = record_add(machine, position, body, size);
-    // A row never changes, so it goes straight into the next checkpoint's batch.
+    // The row never changes, so it goes straight into the next checkpoint's batch instead of a
+    // dirty list.
     uint8_t row[ROW_SIZE];
     struct key key = key_relocation(body);
     kv_batch_put(machine->deletes, key_slice(&key), row_encode(record, row));
     machine->dirty_size += ROW_DIRTY_SIZE;
 }
 
-/* The body of a visible message that holds nothing has been copied. */
+/* Records that a message that is already visible, or an expired half message, has been copied to
+ * `body`. */
 static void visible_move(struct machine *machine, uint64_t position, uint64_t body, uint32_t size)
 {
     struct transaction *expired = expired_find(machine, position);
@@ -170,7 +174,8 @@ static void visible_move(struct machine *machine, uint64_t position, uint64_t bo
         return;
     }
     record_move(machine, position, body, size);
-    if (expired != NULL) { // It is rolled back when its body is cut, wherever that is.
+    // Re-sort it by its new position, because a CUT rolls it back when it reaches the body.
+    if (expired != NULL) {
         heap_remove(&machine->expired, &expired->due);
         heap_put(&machine->expired, &expired->due, body, position);
     }
@@ -185,7 +190,8 @@ void apply_relocate(struct machine *machine, const struct operation *operation,
     struct list *link = hold_find(machine, relocate->position, &kind);
     bool pinned = relocate->pin.from != 0 && pin_get(machine, relocate->pin, &held) == STATUS_OK &&
                   held.position == relocate->position;
-    // An expired half message outlives a local trim, which takes its pin.
+    // An expired half message can be relocated without a pin, because it outlives a trim of the log
+    // that removes its pin.
     const struct transaction *expired =
         machine->feature_level >= FEATURE_LEVEL_3 && relocate->pin.from == 0
             ? expired_find(machine, relocate->position)

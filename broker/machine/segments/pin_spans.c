@@ -11,7 +11,8 @@ static void drop(struct pin_spans *spans, uint32_t index, uint32_t count)
             (spans->count - index) * sizeof spans->at[0]);
 }
 
-/* A cut within a span relocates all of it, so the smallest ones are the cheapest to blur. */
+/* Merges the two neighboring spans with the smallest total. A trim that falls inside a span
+ * relocates all of it, so merging small spans wastes the least. */
 static void merge_smallest(struct pin_spans *spans)
 {
     struct pin_span *at = spans->at;

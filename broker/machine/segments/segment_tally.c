@@ -1,3 +1,4 @@
+/* Maintains, stores and hashes each log segment's counts of paged rows (segment_tally.h). */
 #include "broker/machine/segments/segment_tally.h"
 
 enum { ROW_FIXED_SIZE = 29, SPAN_SIZE = 24, ROW_DIRTY_SIZE = 96 };

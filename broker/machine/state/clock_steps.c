@@ -1,4 +1,5 @@
-/* What every level may ask about the steps. CLOCK itself is applied in retention. */
+/* Queries on the jumps of the log's time, for all parts of the state machine.
+ * retention/machine_clock_steps.c applies CLOCK itself. */
 #include "broker/machine/state/clock_steps.h"
 
 #include "broker/machine/machine_internal.h"

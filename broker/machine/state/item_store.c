@@ -1,3 +1,4 @@
+/* Finds, writes and drops items during apply, and bounds their tombstones (item_store.h). */
 #include "broker/machine/state/item_store.h"
 
 #include "broker/machine/machine_internal.h"
@@ -71,7 +72,8 @@ void item_store(struct machine *machine, struct slice key, uint64_t stamp, bool 
     bool minor = item_needs_level_4(key);
     struct item *stored =
         replace(machine, key, stamp, present, item_is_maintained(key) ? (struct slice){0} : value);
-    // Consumer groups that come and go must not push out the tombstone of a user.
+    // Drop a tombstone if there are too many. Items of feature level 4 displace only each other, so
+    // that consumer groups that come and go cannot push out a deleted user's tombstone.
     for (size_t spared = 0; table->orders[class].tombstones > ITEM_TOMBSTONES_MAX; spared++) {
         struct item *oldest =
             spared == SPARED_MAX ? stored : item_table_oldest_tombstone(table, class);

@@ -1,4 +1,5 @@
-/* What every part of the state machine needs: the hash of an item, and the report of corruption. */
+/* Helpers for every part of the state machine: hashing one piece of state, and reporting a corrupt
+ * store. */
 #include "broker/machine/machine_internal.h"
 
 #define XXH_INLINE_ALL
@@ -12,7 +13,7 @@ enum status machine_note_damage(struct machine *machine)
 
 void machine_give_up(const struct machine *machine, enum status status)
 {
-    // Whatever it is: the next start would end here again.
+    // Mark the store as corrupt whatever the error was, or the next start would fail here again.
     kv_note_damage(machine->kv);
     kv_give_up(machine->kv);
     FATAL("the state machine's store cannot be read (%s); the next start rebuilds a corrupt "

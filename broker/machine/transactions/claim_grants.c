@@ -1,7 +1,9 @@
-/* The claims that this group has granted lately.
+/* Remembers the claims that this broker group has recently granted, by which other groups won the
+ * right to deliver a transaction.
  *
  * An operator or a careless checker can commit a half message while its sender is still retrying.
- * The retry then arrives after the claim, and its direct commit must ask the other groups too. */
+ * The retried half message then arrives here after the claim, so its direct commit must ask the
+ * other groups too. */
 #include "broker/machine/machine_internal.h"
 
 #include <stdlib.h>
@@ -11,7 +13,7 @@ enum { ROW_SIZE = TRANSACTION_IDENTITY_SIZE + 8, ROW_DIRTY_SIZE = 48 };
 struct grant {
     struct map_node node;
     uint64_t number;
-    uint8_t row[ROW_SIZE]; /* variant_key(), then the time. */
+    uint8_t row[ROW_SIZE]; /* The transaction's variant_key(), then the log time of the grant. */
 };
 
 static struct key key_of(const struct grant *grant)

@@ -1,8 +1,10 @@
-/* Which transactions this group has committed, and since when it can tell (claims.h).
+/* Remembers which transactions this broker group has committed, and how far back that knowledge
+ * reaches (claims.h).
  *
  * From feature level 3 on, the latest commits stay in memory as 64-bit fingerprints. Only further
- * commits displace them: no clock, no retention and no deletion of a topic. Below that level the
- * remembered outcomes take their place. Older commits are in the key index until retention. */
+ * commits displace them; time, retention and topic deletions do not. Below that level, the
+ * remembered outcomes serve instead. Older commits stay in the key index until retention deletes
+ * them. */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/transactions/topic_birth.h"
 
@@ -10,26 +12,28 @@
 
 enum {
     BUCKETS = LIMITS_PICK(65536, 16),
-    HEAD_SIZE = 3 * 8, /* first, floor_ms, unindexed_ms */
+    HEAD_SIZE = 3 * 8, /* The head row holds `first`, `floor_ms` and `unindexed_ms`. */
     TIME_SIZE = 8,
     FINGERPRINT_SIZE = 8,
-    VARIANT_PRINT_SIZE = 4 + 8, /* Its rule, and the beginning of its digest. */
+    /* A stored variant has the rule id and the first 8 bytes of the digest. */
+    VARIANT_PRINT_SIZE = 4 + 8,
 };
 
 struct commit_row {
-    /* As stored: the time of the row's latest commit, then the fingerprints. */
+    /* The row as it is stored: the time of its latest commit, then the fingerprints. */
     uint8_t value[TIME_SIZE + (COMMITS_PER_ROW * FINGERPRINT_SIZE)];
-    /* How many commits earlier the previous one of the bucket came; 0: it is gone. */
+    /* Chains each hash bucket: how many commits earlier the bucket's previous commit is, or 0 if
+     * there is none in memory. */
     uint32_t back[COMMITS_PER_ROW];
-    /* Stored behind the fingerprints, with a last byte that makes the size odd, unless all are 0.
-     */
+    /* Each commit's variant. Unless all are zero, they are stored after the fingerprints, with one
+     * extra byte that makes the row's size odd. */
     uint8_t variants[COMMITS_PER_ROW][VARIANT_PRINT_SIZE];
 };
 
 static const uint8_t no_variant[VARIANT_PRINT_SIZE];
 
-/* Raises a bound on the time of missing commits. It is never 0, which says that none is missing,
- * even if the log had no time yet. */
+/* Raises a bound on the time of missing commits to `time_ms`. The result is at least 1 even if the
+ * log had no time yet, because 0 means that no commit is missing. */
 static uint64_t raised(uint64_t bound_ms, uint64_t time_ms)
 {
     bound_ms = time_ms > bound_ms ? time_ms : bound_ms;
@@ -73,7 +77,7 @@ static void append(struct commit_history *history, uint64_t fingerprint, const u
     *bucket = history->next;
 }
 
-/* Among the commits from number `since` on. */
+/* Looks for a fingerprint among the commits numbered `since` or higher. */
 static struct remembered_commits look_up(const struct commit_history *history, uint64_t fingerprint,
                                          const struct variant *variant, uint64_t since)
 {
@@ -118,7 +122,8 @@ void commit_history_add(struct machine *machine, const uint8_t *identity,
     machine->dirty_size += FINGERPRINT_SIZE + VARIANT_PRINT_SIZE;
 }
 
-/* No commit that is missing from the remembered outcomes is later; 0: none is missing. */
+/* Returns the latest time of any commit that is missing from the remembered outcomes, or 0 if none
+ * is missing. */
 static uint64_t outcomes_floor_ms(const struct machine *machine)
 {
     const struct meta_row *meta = &machine->meta;
@@ -129,7 +134,7 @@ static uint64_t outcomes_floor_ms(const struct machine *machine)
         return raised(
             0, CONTAINER_OF(machine->outcomes.next, struct transaction, outcome)->decided_ms);
     }
-    // There is room, so the last one left for its age.
+    // The list of outcomes is not full, so the last outcome that left it was dropped for its age.
     return meta->clock_ms > OUTCOME_RETENTION_MS ? meta->clock_ms - OUTCOME_RETENTION_MS : 1;
 }
 
@@ -194,7 +199,7 @@ static struct slice head_encode(const struct commit_history *history, uint8_t he
     return slice_of(head, HEAD_SIZE);
 }
 
-/* Of the row that begins with commit `number`. Borrows from `out`. */
+/* Encodes the row that begins with commit `number`. The result borrows from `out`. */
 static struct slice row_value(const struct commit_history *history, uint64_t number,
                               struct buf *out)
 {
@@ -213,7 +218,8 @@ static struct slice row_value(const struct commit_history *history, uint64_t num
     return buf_slice(out);
 }
 
-/* The head's key sorts first. It is absent while all its members are 0. */
+/* Loads the head row or a row of commits. The head row sorts first, and is absent while all its
+ * fields are 0. */
 enum status commit_history_load(struct machine *machine, struct slice key, struct slice value)
 {
     struct commit_history *history = &machine->commit_history;

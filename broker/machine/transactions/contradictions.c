@@ -1,4 +1,5 @@
-/* What becomes of a decision that contradicts a final one (contradictions.h). */
+/* Records the decisions that contradict a final outcome, and applies LIST, RESEND and DISMISS
+ * (contradictions.h). */
 #include "broker/machine/transactions/foreign_halves.h"
 
 static bool is_committed(const struct transaction *transaction)
@@ -14,7 +15,8 @@ static enum decider decider_of(const struct transaction *transaction)
     if (transaction->settled_by_hand) {
         return BY_OPERATOR;
     }
-    // Earlier feature levels did not note it.
+    // Below feature level 4, the decider was not recorded. A transaction that was never checked
+    // must have been decided by its sender.
     bool unasked = transaction->variant.rule == RULE_NONE && transaction->attempts == 0;
     return transaction->notes.confirmed || unasked ? BY_SENDER : BY_CHECK;
 }
@@ -44,8 +46,9 @@ static struct outcome_record record_of(const struct machine *machine,
     };
 }
 
-/* False if it has a record. Nobody foresaw a read for one that was open before this entry, and no
- * checkpoint has its outcome yet, so that one can keep the fact itself. */
+/* Returns true if this is the transaction's first contradiction. A transaction that was still open
+ * before this entry remembers that in notes.disputed: its records were not loaded in advance, and
+ * no checkpoint has its outcome yet. */
 static bool take_first_dispute(struct machine *machine, struct transaction *transaction)
 {
     struct outcome_record known;
@@ -61,7 +64,8 @@ static bool take_first_dispute(struct machine *machine, struct transaction *tran
     return true;
 }
 
-/* A checker that found no row yet can be overtaken by the commit. Its rollback was provisional. */
+/* True if a check-back's rollback arrives within its grace period after the commit. That is no
+ * contradiction: the checker looked before the local transaction had finished. */
 static bool was_overtaken(const struct machine *machine, const struct outcome_record *record,
                           const struct operation_end *end)
 {
@@ -80,8 +84,9 @@ void contradiction_note(struct machine *machine, struct transaction *transaction
     }
 }
 
-/* By its sender. One from before a change of the rule may be found only after a start, so it must
- * not count. */
+/* Returns the local copy of the claimed transaction if its sender rolled it back, else NULL. A copy
+ * decided before the identity rule changed is ignored, because a replica may find it only after a
+ * restart, and all replicas must agree. */
 static struct transaction *twin_rolled_back(const struct machine *machine,
                                             const struct operation_claim *claim)
 {
@@ -129,7 +134,8 @@ void end_forgotten(struct machine *machine, const struct operation_end *end,
     }
 }
 
-/* Under load that takes seconds, and a sender can take much longer. */
+/* Keeps a record of an outcome that the sender has not confirmed. Under load, outcomes leave memory
+ * within seconds, and the sender's own decision can come much later. */
 void outcome_leaves(struct machine *machine, const struct transaction *transaction)
 {
     if (machine->feature_level >= FEATURE_LEVEL_4 && decider_of(transaction) != BY_SENDER) {
@@ -150,8 +156,8 @@ void transaction_yield(struct machine *machine, struct transaction *transaction)
 
 /* --- The leader's and the operator's operations ---------------------------------------------- */
 
-/* The transaction that delivers the message from now on: a new one, unless this group has a twin.
- */
+/* Stores a resent message as a new transaction, unless this group already has the same transaction
+ * and has not rolled it back. *out is the transaction that will deliver the message. */
 static enum status store_anew(struct machine *machine, const struct operation *operation,
                               const struct outcome_record *record, struct transaction **out)
 {
@@ -185,7 +191,8 @@ static enum status store_anew(struct machine *machine, const struct operation *o
     *out = half_write(machine, position, bytes, record->delay, &terms, queue);
     half_name(machine, *out, &message, identity, &variant);
     if (record->stored_ms < (*out)->notes.sent_ms) {
-        (*out)->notes.sent_ms = record->stored_ms; // Its twins are as old as the first copy.
+        // Keep the original time, because copies in other broker groups are that old.
+        (*out)->notes.sent_ms = record->stored_ms;
     }
     transaction_link(machine, *out);
     transaction_schedule(machine, *out, 0);

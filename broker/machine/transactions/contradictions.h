@@ -1,21 +1,23 @@
-/* Decisions that contradict a final outcome, from feature level 4 on. The outcome stands, and the
- * transaction is listed with its message until an operator resends or dismisses it.
+/* Decisions that contradict a transaction's final outcome, from feature level 4 on. The outcome
+ * stands, and the transaction is listed with its message until an operator resends or dismisses it.
  *
- * The records are paged rows: reads fail as paged_get() does, and borrow as it does. Times are the
- * log's, in milliseconds. Loop thread only. */
+ * The records are paged rows, so reads fail and borrow as paged_get() does. Times are log times, in
+ * milliseconds. Loop thread only. */
 #ifndef BROKER_MACHINE_TRANSACTIONS_CONTRADICTIONS_H
 #define BROKER_MACHINE_TRANSACTIONS_CONTRADICTIONS_H
 
 #include "broker/machine/machine.h"
 
-/* Bytes of listed messages in the store. Further ones have their body only while the log does. */
+/* The most bytes of contradicted messages to keep in the store. Further messages are kept without
+ * their body, which is then available only while the log has it. */
 enum { CONTRADICTED_SIZE_MAX = LIMITS_PICK(1024 * 1024, 16) * 1024 };
 
-/* Retention deletes the records of the first and the last stage. */
+/* The stages of a transaction's outcome record. Retention deletes only the records in
+ * STAGE_UNCONFIRMED and STAGE_CLOSED. */
 enum record_stage {
-    /* Not contradicted: an outcome that has left memory before its sender spoke. */
+    /* Not contradicted so far: the outcome left memory before the sender had confirmed it. */
     STAGE_UNCONFIRMED,
-    STAGE_NOTED, /* The leader has yet to copy its message. */
+    STAGE_NOTED, /* Contradicted, but the leader has not copied the message into the store yet. */
     STAGE_LISTED,
     STAGE_CLOSED,
     RECORD_STAGES,
@@ -25,8 +27,11 @@ enum decider { BY_SENDER, BY_CHECK, BY_OPERATOR, BY_RETENTION, DECIDERS };
 
 enum recorded_outcome {
     OUTCOME_ROLLED_BACK,
-    OUTCOME_COMMITTED, /* Here, or in the group of a twin. */
-    OUTCOME_YIELDED,   /* To a copy with its id and body, whose properties are unknown. */
+    /* Committed here, or in another broker group that has a copy of the half message. */
+    OUTCOME_COMMITTED,
+    /* Left to a copy in another group that has the same id and body, but whose properties could not
+     * be compared. */
+    OUTCOME_YIELDED,
     RECORDED_OUTCOMES,
 };
 
@@ -35,7 +40,9 @@ struct outcome_record {
     enum recorded_outcome outcome;
     enum decider decider;
     enum decider objector;
-    uint64_t position; /* These as in struct transaction. */
+    /* The half message's position. The members from here to decided_ms are as in struct
+     * transaction. */
+    uint64_t position;
     int64_t half_offset;
     uint32_t size;
     uint32_t crc;
@@ -46,28 +53,32 @@ struct outcome_record {
     uint64_t last_check_ms;
     uint64_t decided_ms;
     uint64_t noted_ms;
-    uint64_t resent_as; /* The position of the half message that replaces it; 0: none. */
-    uint32_t kept_size; /* Bytes of its copy in the store. */
+    /* The position of the new half message that RESEND stored; 0 if there is none. */
+    uint64_t resent_as;
+    uint32_t kept_size; /* The bytes of the message's copy in the store. */
     struct name producer_group;
-    struct name topic; /* Empty if it had been deleted. */
+    struct name topic; /* Empty if the topic had already been deleted. */
 };
 
 struct contradiction_counts {
     uint64_t noted;
-    uint64_t open;        /* Noted or listed, */
-    uint64_t undelivered; /* and those of them that can be sent anew. */
+    uint64_t open; /* The contradictions in STAGE_NOTED or STAGE_LISTED. */
+    /* The open contradictions whose message was not delivered, and so can be resent. */
+    uint64_t undelivered;
     uint64_t kept_size;
 };
 struct contradiction_counts machine_contradiction_counts(const struct machine *machine);
 
-/* The half message's record of the latest stage. */
+/* Finds the outcome record of the half message at `position`. If it has several, takes that of the
+ * latest stage. */
 WARN_UNUSED enum status machine_record_find(const struct machine *machine, uint64_t position,
                                             struct outcome_record *record);
-/* The first record of a stage at or above a position. A miss loads `ahead` of them. */
+/* Finds the first record of a stage at or above `position`. A cache miss loads `ahead` records. */
 WARN_UNUSED enum status machine_record_from(const struct machine *machine, enum record_stage stage,
                                             uint64_t position, uint32_t ahead,
                                             struct outcome_record *record);
-/* The copy of a listed message. It lacks its body unless it has the record's size. */
+/* Reads the stored copy of a listed contradiction's message. If the copy is shorter than
+ * record->size, it lacks the body. */
 WARN_UNUSED enum status machine_record_message(const struct machine *machine,
                                                const struct outcome_record *record,
                                                struct slice *message);

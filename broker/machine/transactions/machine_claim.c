@@ -1,8 +1,10 @@
-/* Claims: one delivery of a transaction whose half message a client stored in several broker
- * groups. Those half messages are twins. docs/decisions/0030 has the protocol and its proof.
+/* Claims make sure that a transaction is delivered once, even if a client's retries stored its half
+ * message in several broker groups. Such half messages are "twins". docs/decisions/0030 has the
+ * protocol and its proof.
  *
- * A twin gives way only to a twin that is committed or has an open claim. An open claim ends in a
- * commit, gives way in turn, or halts for an operator. So one twin is always left. */
+ * A twin gives way, that is, ends as a duplicate, only to a twin that is committed or has an open
+ * claim. An open claim ends in a commit, gives way in turn, or halts for an operator. So one twin
+ * is always left. */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/transactions/transaction_life.h"
 
@@ -27,7 +29,8 @@ bool claim_open(struct machine *machine, struct transaction *transaction,
     }
     ASSERT(transaction->claim != CLAIM_LOST);
     result->transaction.changed = transaction->claim == CLAIM_NONE;
-    // It may have expired. From here on it is not checked, so it changes schedules.
+    // Make the transaction pending again if it has expired. A claiming transaction is not checked,
+    // so a new claim also leaves the check schedule.
     transaction_move(machine, transaction, MOVE_CLAIM, 0);
     if (transaction->claim == CLAIM_NONE) {
         heap_remove(&transaction->schedule->due, &transaction->due);
@@ -44,7 +47,8 @@ bool claim_open(struct machine *machine, struct transaction *transaction,
     return true;
 }
 
-/* Was a twin perhaps committed without ending this one? Then its sender's commit claims, too. */
+/* True if a copy of this transaction may have been committed without ending this one. Even the
+ * sender's own commit must then open a claim. */
 static bool is_contested(const struct machine *machine, const struct transaction *transaction)
 {
     if (machine->feature_level < FEATURE_LEVEL_4) {
@@ -63,7 +67,8 @@ bool claim_take_end(struct machine *machine, struct transaction *transaction,
     if (machine->feature_level < FEATURE_LEVEL_3 || transaction->claim != CLAIM_OPEN) {
         return false;
     }
-    // Twins may have given way to it, so only an operator rolls back a halted claim.
+    // Reject the rollback. Copies in other groups may have given way to this claim, so only an
+    // operator can roll it back, once it has halted.
     result->status = STATUS_TRANSACTION_DECIDED;
     result->transaction.state = transaction->state;
     result->transaction.queue_offset = transaction->visible_offset;
@@ -105,8 +110,9 @@ void claim_note_commit(struct machine *machine, struct transaction *transaction,
                     &entry);
 }
 
-/* The claimant's twin in a family. A claimant below feature level 4 has no digest, so its twin is
- * presumably the family's only open member. */
+/* Finds the claimant's twin among the transactions that share `head`'s identity and rule. A
+ * claimant below feature level 4 sends no digest, so the only open one is assumed to be its
+ * twin. */
 static struct transaction *twin_in(const struct machine *machine, struct transaction *head,
                                    const struct operation_claim *claim)
 {
@@ -165,7 +171,7 @@ void apply_resolve(struct machine *machine, const struct operation *operation,
         transaction_index_find_position(&machine->transactions, operation->resolve.half_position);
     result->status = STATUS_OK;
     if (transaction == NULL || transaction->claim != CLAIM_OPEN) {
-        return; // A direct END, or the claim of another group, came first.
+        return; // A direct END, or another group's claim, has already ended this claim.
     }
     ASSERT(transaction_is_open(transaction));
     if (operation->resolve.granted) {
@@ -183,7 +189,8 @@ struct claim_counts machine_claim_counts(const struct machine *machine)
     return (struct claim_counts){machine->claims.count, machine->claims_halted};
 }
 
-/* A heap's array is roughly sorted, so few nodes are inserted. */
+/* Selects the `max` lowest claims above `after` by insertion sort. A heap's array is roughly
+ * sorted, so few insertions are needed. */
 static uint32_t claims_after(const struct heap *claims, uint64_t after, uint32_t max,
                              const struct transaction **out)
 {

@@ -1,7 +1,8 @@
 /* The other broker groups that this group has seen, and how far their logs had come (claims.h).
  *
- * A mark orders two logs without comparing clocks: it is logged here after the other group has told
- * its time, so whatever that group commits after a later half message has at least that time. */
+ * A "mark" orders two logs without comparing clocks. This group logs it after the other group has
+ * reported its log time. So if that group commits anything after a later half message was stored
+ * here, the commit has at least that time. */
 #include "broker/machine/machine_internal.h"
 
 #include <stdlib.h>
@@ -22,8 +23,9 @@ static struct stored_peer *add(struct machine *machine, const struct name *name)
     return peer;
 }
 
-/* Dropping a mark is safe: an earlier one takes its place. The one goes that leaves the smallest
- * gap for its age, so the error stays a fraction of a half message's age. */
+/* Drops one of a peer's marks, which is safe because an earlier mark then applies. It picks the
+ * mark that leaves the smallest gap for its age, so the error stays a fraction of a half message's
+ * age. */
 static void thin_marks(struct stored_peer *peer)
 {
     enum { PRECISION_BITS = 10 };
@@ -86,10 +88,13 @@ void apply_peer(struct machine *machine, const struct operation *operation,
         return;
     }
     peer = peer != NULL ? peer : add(machine, &name);
-    // Another program under its name does not undo what a raftmq group may have committed.
+    // A group once known as raftmq stays so: it may have committed transactions, even if another
+    // program now runs under its name.
     peer->kind = peer->kind == PEER_RAFTMQ ? PEER_RAFTMQ : given->kind;
     if (given->complete && peer->mark_count == 0) {
-        add_mark(peer, (struct peer_mark){0, 0}); // It can vouch for earlier half messages, too.
+        // A peer that remembers all its commits can also vouch for the half messages that were
+        // stored here earlier.
+        add_mark(peer, (struct peer_mark){0, 0});
     }
     if (given->clock_ms > 0) {
         add_mark(peer, (struct peer_mark){machine->meta.half_offset_next, given->clock_ms});

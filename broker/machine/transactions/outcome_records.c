@@ -1,10 +1,12 @@
-/* The rows of contradictions.h. A key is the family, the stage and the half message's position. */
+/* Stores the outcome records of contradictions.h as paged rows. A key consists of the family, the
+ * record's stage and the half message's position. */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged/paged.h"
 #include "broker/machine/transactions/transaction_life.h"
 
 enum {
-    KIND_MESSAGE = RECORD_STAGES, /* In the place of a stage. */
+    /* Takes the place of the stage in the key of a message's stored copy. */
+    KIND_MESSAGE = RECORD_STAGES,
     KEY_SIZE = 10,
     FIXED_SIZE = 81,
 };
@@ -82,7 +84,8 @@ struct contradiction_counts machine_contradiction_counts(const struct machine *m
     return machine->review.counts;
 }
 
-/* Goes on after a miss, so that one wait for the store is enough. */
+/* Reads the record of every stage, and keeps the latest. It continues after a cache miss, so that
+ * one fetch loads them all. */
 static enum status read_stages(const struct machine *machine, uint64_t position,
                                struct outcome_record *record)
 {

@@ -1,4 +1,5 @@
-/* Finds the pending transactions that a cancellation names (recalls.h). */
+/* Finds the pending delayed transactions that a TIMER_DEL_UNIQKEY cancellation may refer to
+ * (recalls.h). */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/queues/recalls.h"
 

@@ -1,4 +1,5 @@
-/* The operations of operation_review.h, and the one resident row of review_table.h. */
+/* Applies RULE and YIELD (operation_review.h), and stores struct review_state (review_table.h) in
+ * one row. */
 #include "broker/machine/machine_internal.h"
 
 enum { NUMBERS_SIZE = 7 * 8 };
@@ -26,7 +27,8 @@ void apply_yield(struct machine *machine, const struct operation *operation,
     }
 }
 
-/* The rule changes only now, because the entry's reads were foreseen under the old one. */
+/* A new identity rule takes effect only at the end of its entry, because machine_foresee() loaded
+ * the entry's rows under the old rule. */
 void review_end_entry(struct machine *machine)
 {
     struct identity_rule *next = &machine->review.next_rule;
@@ -41,7 +43,7 @@ void review_end_entry(struct machine *machine)
 
 /* --- The store ---------------------------------------------------------------------------- */
 
-/* Empty below feature level 4. */
+/* Encodes the review state. The result is empty below feature level 4. */
 static struct buf row_of(const struct machine *machine)
 {
     const struct review_state *state = &machine->review;

@@ -1,17 +1,23 @@
-/* The state of feature level 4 around transactions: variants, grants and contradictions. Private to
- * broker/machine; loop thread only. */
+/* The transaction state that feature level 4 adds: message digests ("variants", identity.h),
+ * granted claims, and contradicted outcomes. Private to broker/machine; loop thread only. */
 #ifndef BROKER_MACHINE_TRANSACTIONS_REVIEW_TABLE_H
 #define BROKER_MACHINE_TRANSACTIONS_REVIEW_TABLE_H
 
 #include "broker/machine/transactions/contradictions.h"
 
 struct review_state {
-    struct identity_rule next_rule; /* Takes effect at the end of the entry; RULE_NONE: none. */
-    uint64_t stale_ms;              /* No commit under another rule is later; 0: there is none. */
-    uint64_t entry_outcome;         /* The number of the present entry's first outcome. */
+    /* The identity rule that takes effect when the current entry ends. Its id is RULE_NONE if there
+     * is none. */
+    struct identity_rule next_rule;
+    /* Every commit after this log time has a digest under the current identity rule; 0 if all
+     * commits have. */
+    uint64_t stale_ms;
+    /* The number that the first outcome decided in the current entry gets. */
+    uint64_t entry_outcome;
     struct contradiction_counts counts;
-    uint64_t retained_end; /* Retention has no record to delete from this position on. */
-    struct map grants;     /* Oldest first. */
+    /* No outcome record that retention may delete has a position at or above this one. */
+    uint64_t retained_end;
+    struct map grants; /* The claims that this group has recently granted, oldest first. */
     uint64_t grant_next;
 };
 
@@ -22,32 +28,38 @@ static inline bool transaction_is_open(const struct transaction *transaction)
 
 /* --- twin_table.c: a family is the transactions with one identity and rule ------------------ */
 
-/* Of those with one identity and variant, only the open or else the last decided one is found. */
+/* Finds the transaction with this identity and variant. If there are several, returns the open one,
+ * or else the last one decided. */
 struct transaction *twin_find(const struct machine *machine, const uint8_t *identity,
                               const struct variant *variant);
 void twin_put(struct machine *machine, struct transaction *transaction);
 void twin_remove(struct machine *machine, struct transaction *transaction);
-/* A member of the identity's next family, by rising rule. NULL begins and ends the walk. */
+/* Walks the families (transactions with equal identity and rule) of one identity, by rising rule
+ * id, and returns one member of each. Pass NULL to begin; returns NULL at the end. */
 struct transaction *family_next(const struct machine *machine, const uint8_t *identity,
                                 const struct transaction *previous);
-/* Is there a member, other than `but`, that is open? With `decided_too`, or is delivered? */
+/* True if an open transaction other than `but` has the same identity and rule as `member`. With
+ * `decided_too`, one that is committed here or delivered by another group also counts. */
 bool family_has_rival(const struct transaction *member, const struct transaction *but,
                       bool decided_too);
-/* The same of any family of the identity under another rule. */
+/* True if an open transaction has the same identity but a digest under another rule. With
+ * `decided_too`, one that is committed here or delivered by another group also counts. */
 bool has_stale_rival(const struct machine *machine, const struct transaction *transaction,
                      bool decided_too);
 
 /* --- transaction_variant.c ---------------------------------------------------------------- */
 
-/* Zeroed below feature level 4. */
+/* Returns the message's digest under the current identity rule; all zero below feature level 4. */
 struct variant half_variant(const struct machine *machine, const struct message *message);
-/* Gives a transaction that is not linked yet what it is recognized by. */
+/* Sets the identity and variant by which a new transaction is recognized. Call before
+ * transaction_link(). */
 void half_name(struct machine *machine, struct transaction *transaction,
                const struct message *message, const uint8_t *identity,
                const struct variant *variant);
-/* A decided one that an open one replaces. */
+/* Stops twin_find() from finding a decided transaction, because an open one with the same identity
+ * and variant replaces it. */
 void twin_supersede(struct machine *machine, struct transaction *transaction);
-/* A commit has been made without the present rule, or all so far have. */
+/* Records that commits up to now may lack a digest under the current identity rule. */
 void note_stale_commit(struct machine *machine);
 
 /* --- claim_grants.c ----------------------------------------------------------------------- */
@@ -63,27 +75,31 @@ void grants_close(struct machine *machine);
 /* --- outcome_records.c -------------------------------------------------------------------- */
 
 void record_put(struct machine *machine, const struct outcome_record *record);
-/* Moves a stored record on, with the copy of its message: a listed one gets it, and loses it. */
+/* Moves a stored outcome record to a later stage. Entering STAGE_LISTED stores `message` as the
+ * record's copy, and leaving that stage deletes the copy. */
 void record_advance(struct machine *machine, struct outcome_record *record, enum record_stage to,
                     struct slice message);
-/* Reads all that machine_record_find() might. */
+/* Requests every row that machine_record_find() might read, so that apply finds them in memory. */
 void record_foresee(const struct machine *machine, uint64_t position);
-/* The log began at `before` until now. */
+/* After a CUT, deletes the unconfirmed and closed records of trimmed messages. `before` is the
+ * position at which the log began before. */
 void records_cut(struct machine *machine, uint64_t before);
 
 /* --- contradictions.c --------------------------------------------------------------------- */
 
-/* A valid END has met the opposite outcome. */
+/* Records a contradiction: a valid END has arrived for a transaction with the opposite outcome. */
 void contradiction_note(struct machine *machine, struct transaction *transaction,
                         const struct operation_end *end);
-/* Another group delivers what its sender may have rolled back here. */
+/* Records a contradiction if another group claims a transaction that its sender rolled back
+ * here. */
 void contradiction_note_claim(struct machine *machine, const struct operation_claim *claim);
-/* The result of an END whose transaction is not in memory. */
+/* Applies an END whose transaction has left memory, using the transaction's outcome record. */
 void end_forgotten(struct machine *machine, const struct operation_end *end,
                    struct operation_result *result);
-/* An outcome is about to leave memory. */
+/* Call before an outcome leaves memory. Keeps a record of it unless the sender decided it. */
 void outcome_leaves(struct machine *machine, const struct transaction *transaction);
-/* An open one ends as a duplicate that nobody can prove, and is listed. */
+/* Ends an open transaction as a presumed duplicate, and lists it as a contradiction because that
+ * could not be proved. */
 void transaction_yield(struct machine *machine, struct transaction *transaction);
 
 /* --- review_state.c ----------------------------------------------------------------------- */

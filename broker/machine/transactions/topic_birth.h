@@ -1,5 +1,5 @@
-/* Tells commits into a topic from those into a deleted one of its name; feature level 4.
- * Reads no row; nothing fails; loop thread only. */
+/* Distinguishes commits into a topic from commits into an earlier, deleted topic of the same name;
+ * feature level 4. Reads no paged rows; nothing fails; loop thread only. */
 #ifndef BROKER_MACHINE_TRANSACTIONS_TOPIC_BIRTH_H
 #define BROKER_MACHINE_TRANSACTIONS_TOPIC_BIRTH_H
 
@@ -7,13 +7,15 @@
 
 struct topic_birth {
     uint64_t time_ms;
-    uint64_t commits; /* The history's count at that time. */
+    uint64_t commits; /* How many commits the broker group had made when the topic was created. */
 };
 
-/* Zero if the topic is older than the level. One that does not exist is born after all commits. */
+/* Returns when the topic was created, or zeros if it predates feature level 4. A topic that does
+ * not exist counts as created after all commits. */
 struct topic_birth machine_topic_birth(const struct machine *machine, struct slice topic);
 
-/* Is the latest twin in memory a commit from before the topic's birth? */
+/* True if the commits in memory include this transaction, but only from before the topic was
+ * created. */
 bool machine_twin_predates(const struct machine *machine, struct topic_birth birth,
                            const uint8_t *identity, const struct variant *variant);
 

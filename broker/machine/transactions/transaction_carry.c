@@ -1,7 +1,7 @@
 /* Half messages and commits that a mirror takes over from its source.
  *
- * A carried half message and its imported commit have one identity, so whichever of them comes
- * second finds the other, and so do the claims of other broker groups. */
+ * A copied half message and its imported commit have the same identity. So whichever arrives second
+ * finds the other, and the claims of other broker groups find them too. */
 #include "broker/machine/transactions/foreign_halves.h"
 #include "broker/machine/transactions/transaction_life.h"
 
@@ -14,7 +14,8 @@ static bool is_open(const struct transaction *transaction)
            (transaction->state == TRANSACTION_PENDING || transaction->state == TRANSACTION_EXPIRED);
 }
 
-/* Apache's brokers before 5.0 store no transaction id. It is the unique key then. */
+/* Uses the UNIQ_KEY if the message has no transaction id, which Apache's brokers before 5.0 do not
+ * store. */
 bool half_identify(const struct message *message, const struct message_terms *terms,
                    uint8_t identity[TRANSACTION_IDENTITY_SIZE])
 {
@@ -69,7 +70,8 @@ enum status transaction_carry(struct machine *machine, const struct foreign_half
     transaction->attempts = half->attempts < INT32_MAX ? half->attempts : INT32_MAX;
     if (has_identity) {
         half_name(machine, transaction, half->message, identity, &variant);
-        // Its commit may have been imported under another rule. Only a claim compares the two.
+        // Its commit may already have been imported under another identity rule. Only a claim can
+        // compare the two, so make any commit open one.
         transaction->notes.contested |= commits.stale > 0;
     }
     transaction_link(machine, transaction);
@@ -102,7 +104,8 @@ void transaction_note_foreign_commit(struct machine *machine, const struct messa
         return;
     }
     claim.variant = half_variant(machine, message);
-    // One that cannot be compared yet finds this commit when it claims.
+    // Ignore the result: an open half message that cannot be compared yet will find this commit
+    // when it claims.
     (void)twins_give_way(machine, &claim);
     struct index_entry noted = *entry;
     noted.store_time_ms = machine->meta.clock_ms;

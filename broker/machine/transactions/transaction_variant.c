@@ -1,8 +1,9 @@
-/* A transaction gets its variant when it is stored. An upgrade or a new rule makes that stale: the
- * leader then reads the message of each open one, and logs its variant with IDENTIFY. */
+/* A transaction gets its variant, a digest of its message, when it is stored. An upgrade or a new
+ * identity rule makes that stale. The leader then reads each open transaction's message, and logs
+ * the new variant with IDENTIFY. */
 #include "broker/machine/machine_internal.h"
 
-/* 2010. A producer that states an earlier time has no clock. */
+/* The start of 2010. An earlier born time means that the producer has no working clock. */
 #define BORN_MIN_MS INT64_C(1262304000000)
 
 struct variant half_variant(const struct machine *machine, const struct message *message)
@@ -27,8 +28,9 @@ void half_name(struct machine *machine, struct transaction *transaction,
     }
 }
 
-/* A start would find it again once the open one has another variant. That matters for a duplicate
- * or a commit, so its stored outcome is rewritten. */
+/* A restart would index the decided transaction again if the open one has changed its variant by
+ * then. That matters for a duplicate or a commit, so those lose their identity, and their stored
+ * outcome is rewritten. */
 void twin_supersede(struct machine *machine, struct transaction *transaction)
 {
     ASSERT(!transaction_is_open(transaction));
@@ -78,7 +80,9 @@ void apply_identify(struct machine *machine, const struct operation *operation,
     }
     struct transaction *twin = twin_find(machine, stale->identity, &variant);
     bool claims = stale->claim == CLAIM_OPEN;
-    // A duplicate may have given way to this very claim.
+    // End this transaction as a duplicate if its twin is committed, is claiming, or is itself a
+    // duplicate. The last does not count if this one is claiming, because the twin may have given
+    // way to this very claim.
     if (twin != NULL && (twin->state == TRANSACTION_COMMITTED || twin->claim == CLAIM_OPEN ||
                          (twin->claim == CLAIM_LOST && !claims))) {
         end_as_duplicate(machine, stale);
@@ -86,7 +90,8 @@ void apply_identify(struct machine *machine, const struct operation *operation,
     }
     if (twin != NULL && transaction_is_open(twin)) {
         if (!claims) {
-            result->status = STATUS_BUSY; // Either may be the acknowledged one.
+            // Keep both open, because either may be the one that the producer saw acknowledged.
+            result->status = STATUS_BUSY;
             return;
         }
         end_as_duplicate(machine, twin);

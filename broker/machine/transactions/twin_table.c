@@ -1,8 +1,9 @@
-/* Finds a transaction by identity and variant.
+/* Finds a transaction by identity and variant (identity.h).
  *
- * Nearly every family has one member, and costs one look-up: its head is in machine.identities. An
- * event that is forwarded to many recipients makes a large one, whose other members are in
- * machine.variants. Replicas may have different heads, so no result depends on which it is. */
+ * A "family" is the transactions with one identity and rule. Nearly every family has one member,
+ * its head, which one lookup in machine.identities finds. An event that is forwarded to many
+ * recipients makes a large family, whose other members are in machine.variants. Replicas may have
+ * different heads, so no result may depend on which member that is. */
 #include "broker/machine/machine_internal.h"
 
 static struct transaction *head_of(const struct machine *machine, const uint8_t *identity,
@@ -32,7 +33,8 @@ void twin_put(struct machine *machine, struct transaction *transaction)
 {
     struct transaction *known = twin_find(machine, transaction->identity, &transaction->variant);
     if (known != NULL && transaction_is_open(known)) {
-        ASSERT(machine->loader != NULL); // Outcomes load last, and in their order.
+        // This happens only at startup, where decided transactions load after the open ones.
+        ASSERT(machine->loader != NULL);
         return;
     }
     if (known != NULL) {
@@ -89,7 +91,7 @@ bool has_stale_rival(const struct machine *machine, const struct transaction *tr
 {
     const struct transaction *head = NULL;
     if (transaction_index_has_only(&machine->identities, transaction->variant.rule)) {
-        return false; // As always, except after an upgrade or a change of the rule.
+        return false; // The usual case, except after an upgrade or a change of the identity rule.
     }
     while ((head = family_next(machine, transaction->identity, head)) != NULL) {
         if (head->variant.rule != transaction->variant.rule &&
