@@ -134,7 +134,10 @@ static void hash_queue(struct state_hash *job, const struct queue_capture *queue
 void state_hash_run(struct state_hash *job)
 {
     job->status = stored_keys_hash(job->kv, job->cut_position, job->unstored_index, &job->sum);
-    job->status = job->status == STATUS_OK ? paged_hash_run(job->paged, &job->sum) : job->status;
+    if (job->status != STATUS_OK) {
+        return;
+    }
+    job->status = paged_hash_run(job->paged, &job->sum);
     for (size_t i = 0; i < job->queue_count && job->status == STATUS_OK; i++) {
         hash_queue(job, &job->queues[i]);
     }

@@ -95,21 +95,29 @@ static const struct {
     enum status (*load)(struct machine *machine, struct slice key, struct slice value);
 } loaders[] = {FAMILIES(LOADER, NO_LOADER)};
 
+static enum status family_load(struct machine *machine, enum key_family family, load_cb *load)
+{
+    struct key from = key_family_first(family);
+    struct key to = key_family_end(family);
+    struct kv_iterator *iterator = kv_iterate(machine->kv, key_slice(&from), key_slice(&to));
+    struct slice key;
+    struct slice value;
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && kv_iterator_next(iterator, &key, &value)) {
+        status = load(machine, key, value);
+    }
+    enum status closed = kv_iterator_close(iterator);
+    return status == STATUS_OK ? closed : status;
+}
+
 enum status state_kinds_load(struct machine *machine, const char **what)
 {
-    enum status status = STATUS_OK;
-    for (size_t i = 0; status == STATUS_OK && i < sizeof loaders / sizeof loaders[0]; i++) {
-        struct key from = key_family_first(loaders[i].family);
-        struct key to = key_family_end(loaders[i].family);
-        struct kv_iterator *iterator = kv_iterate(machine->kv, key_slice(&from), key_slice(&to));
-        struct slice key;
-        struct slice value;
-        while (status == STATUS_OK && kv_iterator_next(iterator, &key, &value)) {
-            status = loaders[i].load(machine, key, value);
-        }
-        enum status closed = kv_iterator_close(iterator);
-        status = status == STATUS_OK ? closed : status;
+    for (size_t i = 0; i < sizeof loaders / sizeof loaders[0]; i++) {
         *what = loaders[i].what;
+        enum status status = family_load(machine, loaders[i].family, loaders[i].load);
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
-    return status;
+    return STATUS_OK;
 }

@@ -31,8 +31,11 @@ static enum status add(struct machine *machine, struct topic *topic,
     bool has_others = queue != NULL && queue->popped.count > 0;
     struct list *before = has_others ? place_in_order(queue, record->offset) : NULL;
     int64_t stands;
-    if (machine->popped_count >= POPPED_MAX || (has_others && before == NULL)) {
-        return has_others && before == NULL ? STATUS_INVALID_ARGUMENT : STATUS_OVERLOADED;
+    if (has_others && before == NULL) {
+        return STATUS_INVALID_ARGUMENT;
+    }
+    if (machine->popped_count >= POPPED_MAX) {
+        return STATUS_OVERLOADED;
     }
     if (!machine_offset_find(machine, record->group, record->topic, record->queue_id, &stands)) {
         // Put the group's offset just after its lowest carried delivery. Any deliveries that are

@@ -100,7 +100,10 @@ static enum status next(struct paged_walk *walk, const struct pop_spill *spill, 
     struct slice key;
     struct slice value;
     enum status status = paged_walk_next(walk, &key, &value);
-    return status == STATUS_OK ? decode(walk->machine, spill, key, value, copy) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return decode(walk->machine, spill, key, value, copy);
 }
 
 static int64_t first_retained(const struct pop_spill *spill)
@@ -126,7 +129,10 @@ enum status spill_find(const struct machine *machine, const struct pop_place *pl
     struct key key = key_by_offset(spill, offset);
     struct slice value;
     enum status status = paged_get(machine, key_slice(&key), &value);
-    return status == STATUS_OK ? decode(machine, spill, key_slice(&key), value, copy) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return decode(machine, spill, key_slice(&key), value, copy);
 }
 
 /* The offset is not compared with `last`, because earlier operations of the same entry may raise

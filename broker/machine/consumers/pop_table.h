@@ -7,7 +7,7 @@
 
 struct mirror_record;
 
-/* --- machine_pop_drop.c -------------------------------------------------------------------- */
+/* --- machine_pop_drop.c ------------------------------------------------------------------- */
 
 /* Requests the paged deliveries that a MODE_PUT or GROUP_DELETE reads when it returns a consumer
  * group to pulling. Earlier operations of the same entry may end up to `ended` deliveries. */

@@ -95,7 +95,10 @@ enum status waiting_get(const struct machine *machine, const struct key *schedul
 {
     struct slice value;
     enum status status = paged_get(machine, key_slice(scheduled), &value);
-    return status == STATUS_OK ? row_decode(machine, key_slice(scheduled), value, out) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return row_decode(machine, key_slice(scheduled), value, out);
 }
 
 enum status waiting_next(struct paged_walk *walk, struct waiting *out)
@@ -103,7 +106,10 @@ enum status waiting_next(struct paged_walk *walk, struct waiting *out)
     struct slice key;
     struct slice value;
     enum status status = paged_walk_next(walk, &key, &value);
-    return status == STATUS_OK ? row_decode(walk->machine, key, value, out) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return row_decode(walk->machine, key, value, out);
 }
 
 enum status waiting_at_place(const struct machine *machine, struct slice place, struct waiting *out)
@@ -133,7 +139,10 @@ enum status waiting_find(const struct machine *machine, uint64_t position, struc
         key = key_place(PLACE_PARKED, position);
         status = paged_get(machine, key_slice(&key), &place);
     }
-    status = status == STATUS_OK ? waiting_at_place(machine, place, out) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = waiting_at_place(machine, place, out);
     // Only a message's original position identifies it, not the position of a relocated copy.
     return status == STATUS_OK && out->row.position != position ? STATUS_NOT_FOUND : status;
 }

@@ -8,6 +8,7 @@
 #include "broker/machine/metadata/machine_item.h"
 #include "broker/machine/segments/imports.h"
 #include "common/base/bytes.h"
+#include "common/base/scoped.h"
 
 enum { ROW_SIZE = 4 };
 
@@ -50,20 +51,18 @@ void apply_feature_level(struct machine *machine, const struct operation *operat
 
 enum status feature_level_load(struct machine *machine)
 {
-    struct buf value = {0};
+    SCOPED(buf_close) struct buf value = {0};
     struct key key = key_family_first(KEY_FEATURE_LEVEL);
     enum status status = kv_get(machine->kv, key_slice(&key), &value);
-    machine->feature_level = FEATURE_LEVEL_1;
-    if (status == STATUS_OK) {
-        machine->feature_level = value.size == ROW_SIZE ? le32_get(value.data) : 0;
-        if (machine->feature_level <= FEATURE_LEVEL_1) {
-            status = STATUS_CORRUPT;
-        } else if (machine->feature_level > FEATURE_LEVEL_SUPPORTED) {
-            status = STATUS_REFUSED;
-        }
+    if (status != STATUS_OK) {
+        machine->feature_level = FEATURE_LEVEL_1;
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
-    buf_close(&value);
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    machine->feature_level = value.size == ROW_SIZE ? le32_get(value.data) : 0;
+    if (machine->feature_level <= FEATURE_LEVEL_1) {
+        return STATUS_CORRUPT;
+    }
+    return machine->feature_level > FEATURE_LEVEL_SUPPORTED ? STATUS_REFUSED : STATUS_OK;
 }
 
 void feature_level_checkpoint(const struct machine *machine, struct kv_batch *batch)

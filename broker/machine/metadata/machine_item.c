@@ -334,50 +334,50 @@ static enum status replace(struct machine *machine, struct operation_item put,
                                                            : STATUS_BUSY;
 }
 
-void apply_item(struct machine *machine, const struct operation *operation,
-                struct operation_result *result)
+static enum status change(struct machine *machine, const struct operation_item *put)
 {
-    const struct operation_item *put = &operation->item;
     uint32_t level =
         put->mode > ITEM_DROP || item_needs_level_4(put->key) ? FEATURE_LEVEL_4 : FEATURE_LEVEL_3;
+    if (machine->feature_level < level) {
+        return STATUS_NOT_SUPPORTED;
+    }
     struct item *item = machine_item_find(machine, put->key);
     uint64_t stamp = put->stamp;
-    result->status = machine->feature_level < level ? STATUS_NOT_SUPPORTED : STATUS_OK;
-    if (result->status != STATUS_OK) {
-        return;
-    }
     switch (put->mode) {
     case ITEM_WRITE:
         stamp = item_stamp_after(item, item_stamp_now(machine));
         break;
     case ITEM_MERGE:
-        result->status = beats(machine, put, item) ? STATUS_OK : STATUS_STALE;
+        if (!beats(machine, put, item)) {
+            return STATUS_STALE;
+        }
         break;
     case ITEM_SWAP:
-        result->status =
-            (item == NULL ? 0 : item->sequence) == put->stamp ? STATUS_OK : STATUS_STALE;
+        if ((item == NULL ? 0 : item->sequence) != put->stamp) {
+            return STATUS_STALE;
+        }
         stamp = item_stamp_now(machine);
         break;
     case ITEM_SET:
         break;
     case ITEM_REPLACE:
-        result->status = replace(machine, *put, item);
-        return;
+        return replace(machine, *put, item);
     case ITEM_CARRY_OUT:
-        result->status = carry_out(machine, put, item);
-        return;
+        return carry_out(machine, put, item);
     case ITEM_DROP:
         if (item == NULL || item->sequence != put->stamp || item_is_maintained(put->key)) {
-            result->status = STATUS_STALE;
-        } else {
-            item_drop(machine, item);
+            return STATUS_STALE;
         }
-        return;
+        item_drop(machine, item);
+        return STATUS_OK;
     }
-    if (result->status == STATUS_OK && overrule(machine, put, item, stamp)) {
-        return;
-    }
-    result->status = result->status == STATUS_OK ? take(machine, put, stamp) : result->status;
+    return overrule(machine, put, item, stamp) ? STATUS_OK : take(machine, put, stamp);
+}
+
+void apply_item(struct machine *machine, const struct operation *operation,
+                struct operation_result *result)
+{
+    result->status = change(machine, &operation->item);
 }
 
 /* --- The store ---------------------------------------------------------------------------- */

@@ -8,7 +8,7 @@
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/mirror/mirror_protocol.h"
 
-/* --- Checks that span several fields ------------------------------------------------------- */
+/* --- Checks that span several fields ------------------------------------------------------ */
 
 static bool any_body(enum operation_type type, const void *body)
 {

@@ -32,11 +32,14 @@ enum status paged_get(const struct machine *machine, struct slice key, struct sl
 {
     ASSERT(is_paged(key));
     enum status status = get_resident(machine->paged, key, value);
-    if (status == STATUS_BUSY) {
-        status = paged_miss(machine, key, slice_of(NULL, 0), 1);
-        status = status == STATUS_OK ? get_resident(machine->paged, key, value) : status;
+    if (status != STATUS_BUSY) {
+        return status;
     }
-    return status;
+    status = paged_miss(machine, key, slice_of(NULL, 0), 1);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return get_resident(machine->paged, key, value);
 }
 
 enum status paged_get_at(const struct machine *machine, struct slice key, uint64_t position,
@@ -172,7 +175,7 @@ void paged_delete_range(struct machine *machine, struct slice from, struct slice
     }
 }
 
-/* --- Apply and checkpoints ----------------------------------------------------------------- */
+/* --- Apply and checkpoints ---------------------------------------------------------------- */
 
 void paged_know_empty(struct paged *paged)
 {

@@ -3,6 +3,7 @@
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/queues/page_columns.h"
 #include "common/base/bytes.h"
+#include "common/base/scoped.h"
 #include "common/store/kv_once.h"
 
 enum { PAGE_KEY_SIZE = 1 + PAGE_REFERENCE_SIZE, SEGMENT_KEY_SIZE = 1 + 8 };
@@ -68,23 +69,21 @@ void index_page_put(struct kv_batch *batch, const struct index_page *page, struc
 enum status index_page_get(struct kv *kv, const struct index_page *page, struct buf *out)
 {
     uint8_t key[PAGE_KEY_SIZE];
-    struct buf value = {0};
+    SCOPED(buf_close) struct buf value = {0};
     enum status status = kv_get(kv, page_key(page, key), &value);
-    if (status == STATUS_OK && !page_columns_decode(kind_of(page), buf_slice(&value), out)) {
-        status = STATUS_NOT_FOUND;
+    if (status != STATUS_OK) {
+        return status;
     }
-    buf_close(&value);
-    return status;
+    return page_columns_decode(kind_of(page), buf_slice(&value), out) ? STATUS_OK
+                                                                      : STATUS_NOT_FOUND;
 }
 
 bool index_page_is_retired(struct kv *kv, const struct index_page *page)
 {
-    struct buf value = {0};
+    SCOPED(buf_close) struct buf value = {0};
     struct meta_row meta;
     struct key key = key_meta();
-    bool retired = kv_get(kv, key_slice(&key), &value) == STATUS_OK &&
-                   meta_row_decode(buf_slice(&value), &meta) == STATUS_OK &&
-                   page->segment < meta.cut_position / SEGMENT_SIZE;
-    buf_close(&value);
-    return retired;
+    return kv_get(kv, key_slice(&key), &value) == STATUS_OK &&
+           meta_row_decode(buf_slice(&value), &meta) == STATUS_OK &&
+           page->segment < meta.cut_position / SEGMENT_SIZE;
 }

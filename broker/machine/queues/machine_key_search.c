@@ -234,24 +234,35 @@ static struct row_cursor *cursor_newer(struct step *step)
 
 /* Searches the bucket's rows in the current partition, from where the search stopped. Returns
  * STATUS_PENDING if the step's budget runs out first. */
-static enum status search_stretch(struct step *step)
+static enum status search_rows(struct step *step)
 {
     struct key_search *search = step->search;
     enum status status = cursor_open(step, &step->runs);
-    status = status == STATUS_OK ? cursor_open(step, &step->filters) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = cursor_open(step, &step->filters);
     for (struct row_cursor *cursor;
          status == STATUS_OK && step->more && (cursor = cursor_newer(step)) != NULL;) {
         if (step->left == 0) {
             search->next_time_ms = cursor->time_ms;
             search->next_applied = cursor->applied;
-            status = STATUS_PENDING;
-            break;
+            return STATUS_PENDING;
         }
         step_spend(step, 1);
         status = search_at(step, cursor);
         step->more &= search->count < search->max;
-        status = status == STATUS_OK && step->more ? cursor_next(step, cursor) : status;
+        if (status != STATUS_OK || !step->more) {
+            return status;
+        }
+        status = cursor_next(step, cursor);
     }
+    return status;
+}
+
+static enum status search_stretch(struct step *step)
+{
+    enum status status = search_rows(step);
     return cursor_close(&step->filters, cursor_close(&step->runs, status));
 }
 

@@ -71,12 +71,15 @@ uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, u
 
 static enum status usage_get(const struct machine *machine, uint64_t number, struct slice *row)
 {
+    if (machine->feature_level < FEATURE_LEVEL_3) {
+        return STATUS_NOT_FOUND;
+    }
     struct key key = key_segment_usage(number);
-    enum status status = machine->feature_level < FEATURE_LEVEL_3
-                             ? STATUS_NOT_FOUND
-                             : paged_get(machine, key_slice(&key), row);
-    return status == STATUS_OK && row->size % USAGE_ITEM_SIZE != 0 ? paged_contradiction(machine)
-                                                                   : status;
+    enum status status = paged_get(machine, key_slice(&key), row);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return row->size % USAGE_ITEM_SIZE == 0 ? STATUS_OK : paged_contradiction(machine);
 }
 
 void segment_usage_cut(struct machine *machine, uint64_t number)

@@ -108,7 +108,7 @@ WARN_UNUSED enum status queue_history_read(struct machine *machine, const struct
 uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, uint64_t segment);
 void segment_usage_cut(struct machine *machine, uint64_t number);
 
-/* --- queues/machine_topic.c ---------------------------------------------------------------- */
+/* --- queues/machine_topic.c --------------------------------------------------------------- */
 
 /* Call when the feature level reaches 3. Marks the reserve.time attributes that earlier releases
  * ignored, so that they do not start to shorten retention. */

@@ -72,7 +72,10 @@ enum status run_get(const struct machine *machine, struct slice key, struct pack
 {
     struct slice value;
     enum status status = paged_get(machine, key, &value);
-    return status == STATUS_OK ? run_row_decode(machine, value, run) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return run_row_decode(machine, value, run);
 }
 
 enum status machine_run_from(const struct machine *machine, uint64_t topic_id, int32_t queue_id,
@@ -85,7 +88,10 @@ enum status machine_run_from(const struct machine *machine, uint64_t topic_id, i
     struct slice value;
     paged_walk_begin(&walk, machine, key_slice(&from), key_slice(&to), RUNS_AHEAD);
     enum status status = paged_walk_next(&walk, &key, &value);
-    return status == STATUS_OK ? run_row_decode(machine, value, run) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return run_row_decode(machine, value, run);
 }
 
 enum status machine_run_find(const struct machine *machine, const struct queue *queue,

@@ -79,7 +79,10 @@ enum status pin_get(const struct machine *machine, struct pin_id pin, struct ind
     struct slice value;
     struct key key = key_pin(pin);
     enum status status = paged_get(machine, key_slice(&key), &value);
-    return status == STATUS_OK ? pin_decode(machine, value, out) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return pin_decode(machine, value, out);
 }
 
 void pin_foresee(const struct machine *machine, const struct operation *operation)
@@ -170,14 +173,17 @@ enum status machine_body_find(const struct machine *machine, uint64_t position, 
     struct slice value;
     struct key key = key_of(ROW_COPY, position);
     enum status status = paged_get(machine, key_slice(&key), &value);
-    if (status == STATUS_OK && value.size != COPY_SIZE) {
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    if (value.size != COPY_SIZE) {
         return paged_contradiction(machine);
     }
-    *body = status == STATUS_OK ? le64_get(value.data) : *body;
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    *body = le64_get(value.data);
+    return STATUS_OK;
 }
 
-/* --- Deleting pins and copies -------------------------------------------------------------- */
+/* --- Deleting pins and copies ------------------------------------------------------------- */
 
 static void delete_below(struct machine *machine, uint8_t kind, uint64_t from, uint64_t to)
 {

@@ -172,8 +172,11 @@ static enum status store_anew(struct machine *machine, const struct operation *o
     }
     message_terms_read(message.properties, map_hash(message.topic), &terms);
     enum status status = half_check(machine, &message, &terms, &queue);
-    if (status != STATUS_OK || !half_identify(&message, &terms, identity)) {
-        return status != STATUS_OK ? status : STATUS_MESSAGE_ILLEGAL;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (!half_identify(&message, &terms, identity)) {
+        return STATUS_MESSAGE_ILLEGAL;
     }
     const struct variant variant = half_variant(machine, &message);
     struct transaction *twin = twin_find(machine, identity, &variant);
@@ -204,9 +207,10 @@ static enum status resend(struct machine *machine, const struct operation *opera
 {
     struct transaction *anew = NULL;
     struct operation_result claimed;
-    enum status status = record->outcome == OUTCOME_COMMITTED
-                             ? STATUS_TRANSACTION_DECIDED
-                             : store_anew(machine, operation, record, &anew);
+    if (record->outcome == OUTCOME_COMMITTED) {
+        return STATUS_TRANSACTION_DECIDED;
+    }
+    enum status status = store_anew(machine, operation, record, &anew);
     if (status != STATUS_OK) {
         return status;
     }

@@ -126,7 +126,10 @@ enum status machine_record_from(const struct machine *machine, enum record_stage
     struct slice value;
     paged_walk_begin(&walk, machine, key_slice(&from), key_slice(&to), ahead);
     enum status status = paged_walk_next(&walk, &key, &value);
-    return status == STATUS_OK ? decode(machine, key, value, record) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return decode(machine, key, value, record);
 }
 
 enum status machine_record_message(const struct machine *machine,

@@ -60,8 +60,11 @@ enum status transaction_carry(struct machine *machine, const struct foreign_half
     }
     struct queue *queue;
     enum status status = half_check(machine, half->message, half->terms, &queue);
-    if (status != STATUS_OK || (half->delay.ms != 0 && !delayed_has_room(machine))) {
-        return status != STATUS_OK ? status : STATUS_OVERLOADED;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (half->delay.ms != 0 && !delayed_has_room(machine)) {
+        return STATUS_OVERLOADED;
     }
     struct delay delay = half->delay.ms == 0 ? (struct delay){0} : half->delay;
     struct transaction *transaction =
