@@ -234,6 +234,7 @@ void timer_index_enter(struct machine *machine, uint64_t before_ms)
         first > first_needed(before_ms)) {
         struct key from = key_of(0, 0, 0, 0, 0);
         struct key to = key_of(first, 0, 0, 0, 0);
+        ASSERT(first * PARTITION_MS + COPY_EARLY_MAX_MS <= machine->meta.clock_ms);
         paged_delete_range(machine, key_slice(&from), key_slice(&to));
     }
 }

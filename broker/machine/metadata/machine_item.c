@@ -285,6 +285,7 @@ static void end_life(struct machine *machine, struct slice key, uint64_t stamp, 
     struct slice name = slice_from(key, 1);
     const struct item *item = machine_item_find(machine, key);
     struct buf successor = {0};
+    ASSERT(life_ended_by(machine, key, before_ms));
     if (item != NULL && item->stamp > before_ms) {
         machine_item_value(machine, item, &successor);
         stamp = item->stamp;
