@@ -1,5 +1,9 @@
-/* Tiering: messages that must outlast the log are sorted into packs, which the store or an archive
- * keeps. This is what the trunk wires in; README.md describes the parts. Loop thread only. */
+/* Tiering. The log holds all topics in one order, so one topic with a long retention would keep
+ * every other topic's messages too. The leader therefore copies long-lived messages into packs,
+ * which are sorted by queue and kept in the store or an archive, and then trims the log. A queue's
+ * packed messages are its history.
+ *
+ * This header is the trunk's interface; README.md describes the parts. Loop thread only. */
 #ifndef BROKER_FEATURES_TIERING_TIERING_H
 #define BROKER_FEATURES_TIERING_TIERING_H
 
@@ -16,35 +20,43 @@ extern const struct service history_service;
 
 /* Do packs go to an archive? Otherwise the store keeps them. */
 bool history_archives(const struct broker *broker);
-/* Whatever was logged at or before the result is kept_ms old, by clocks that have agreed on that
- * for a while. 0: nothing is. */
+/* Returns the log time up to which messages are at least kept_ms old, by clocks that have been
+ * steady for a while. Returns 0 if nothing may expire. */
 uint64_t history_cutoff_ms(const struct broker *broker, uint64_t kept_ms);
 
-/* What retention wants, as positions of the log. */
+/* What retention needs packed before it can trim the log, in log positions. */
 struct history_demand {
-    uint64_t all_below; /* Every retained message needs a pack; elsewhere only long-lived ones. */
-    uint64_t due;       /* The log is to be trimmed up to here. */
-    bool ahead;         /* Pack complete segments before they are due. */
-    bool forced;        /* Disks are filling up: what has no pack soon is deleted. */
+    /* Below this position, every retained message needs a pack; above it, only long-lived ones
+     * do. */
+    uint64_t all_below;
+    uint64_t due; /* Retention wants to trim the log up to this position. */
+    bool ahead;   /* Pack complete segments even before retention wants to trim them. */
+    bool forced;  /* Disks are filling up, so messages that are not packed soon will be deleted. */
 };
 
-/* Starts packing what the demand needs, and returns the position of the first message that still
- * lacks its pack: UINT64_MAX if none does, and 0 after a failed read. Within an attempt. */
+/* Schedules the next pack that `demand` needs, and returns the position of the first message that
+ * still lacks a pack: UINT64_MAX if none does, and 0 after a failed read. Call it within
+ * store_attempt(). */
 uint64_t history_survey(struct broker *broker, const struct history_demand *demand);
-/* True once after a pack was recorded. */
+/* Returns whether a pack of messages from the log was recorded since the last call. */
 bool history_take_progress(struct history_service *service);
 
 struct history_report {
-    uint64_t unpacked_bytes; /* Of complete segments, from the first message that lacks its pack. */
-    uint64_t packs_written;  /* Since the start, as the others. */
+    /* The bytes of complete segments from the first message that still needs a pack. */
+    uint64_t unpacked_bytes;
+    /* The packs written from the log. This counter and those below count from the replica's
+     * start. */
+    uint64_t packs_written;
     uint64_t packs_rewritten;
     uint64_t pack_failures;
     uint64_t objects_deleted;
-    uint64_t discarded_messages; /* By age. */
+    /* The messages discarded because they were past their retention. */
+    uint64_t discarded_messages;
 };
 struct history_report history_report(const struct broker *broker);
 
-/* The size of the live packs that are still to be copied from another lineage. Scans all packs. */
+/* Returns the size of the live packs that lie in an earlier backup, and have yet to be copied to
+ * the current one. Scans all packs. */
 uint64_t history_foreign_bytes(const struct machine *machine);
 
 enum status process_purge_topic(struct broker *broker, struct request *request);
@@ -53,7 +65,7 @@ enum status process_topic_usage(struct broker *broker, struct request *request);
 /* --- Reading --------------------------------------------------------------------------------- */
 
 struct pack_cache *pack_cache_new(struct broker *broker);
-/* No load is under way. */
+/* No load may be under way. */
 void pack_cache_free(struct pack_cache *cache);
 void pack_cache_tick(struct pack_cache *cache);
 
@@ -63,11 +75,12 @@ struct pack_cache_counters {
     uint64_t loaded_bytes;
     uint64_t waits;
     uint64_t failures;
-    uint64_t corrupt; /* Of the failures. */
+    uint64_t corrupt; /* How many of the failed loads found a corrupt or missing pack. */
 };
 struct pack_cache_counters pack_cache_counters(const struct pack_cache *cache);
 
-/* For machine_events.pack_entries; the context is the broker. */
+/* Returns the index entries of a run of packed messages, or STATUS_BUSY if they must be loaded
+ * first. It implements machine_events.pack_entries; `context` is the broker. */
 enum status block_fetch_entries(void *context, struct index_scope *scope,
                                 const struct pack_run *run, struct slice *entries);
 

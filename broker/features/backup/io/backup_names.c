@@ -23,7 +23,8 @@ struct object_key backup_prefix(const struct backup_place *place, const char *fo
 {
     struct object_key key;
     struct name group = place->group;
-    // The lineage alone tells groups apart, so it does not matter if two names become one.
+    // Two group names may become equal by this replacement. That is harmless, because the backup's
+    // id (the lineage) alone tells groups apart.
     for (char *at = group.text; (at = strpbrk(at, "%|@")) != NULL;) {
         *at = '_';
     }
@@ -91,7 +92,7 @@ bool backup_number_parse(const char *text, uint64_t *number)
     return true;
 }
 
-/* The numbers that make up the last segment of a key. */
+/* Parses the numbers, separated by '-', that follow the last '/' of a key. */
 static bool parse_numbers(const char *key, uint64_t *const *numbers, size_t count)
 {
     const char *at = strrchr(key, '/');

@@ -1,6 +1,7 @@
 /* The upload at a clean stop. A cluster may stop in any order, and its last replicas have no leader
- * that could upload or record anything. So every replica that stops archives the committed entries
- * that no record covers, under the name of the writer of their term, and then a statement. */
+ * that could upload anything. So every replica that stops uploads the committed entries that the
+ * log does not record as archived, in the name of the last leader that took over the backup. It
+ * then writes how far the backup is complete (statement.h). */
 #include "broker/features/backup/backup.h"
 
 #include "broker/features/backup/io/uploader_internal.h"
@@ -11,7 +12,7 @@
 #include <stdlib.h>
 
 enum {
-    TIME_MAX_MS = 5000, /* Of uploading: no object begins later. */
+    TIME_MAX_MS = 5000, /* No upload of a further object begins after this much time. */
     SPANS_MAX = 1024,
     TERMS_MAX = 2 * BACKUP_WRITERS_MAX,
 };
@@ -22,21 +23,23 @@ struct term_start {
 };
 
 struct final_upload {
-    const struct group_host *host; /* For its settings, its directory and its archive. */
+    const struct group_host *host; /* Used only for its settings, directory and archive. */
     struct machine_backup known;
     struct backup_place place;
     uint32_t seed;
     bool states;
-    struct statement latest; /* As in struct statements. */
-    uint64_t last;           /* Of the entries to upload. */
+    /* The time and index that this replica could last vouch for as a leader; see
+     * statement_of_now(). */
+    struct statement latest;
+    uint64_t last; /* The index of the last entry to upload. */
     uint64_t applied;
     size_t term_count;
-    struct term_start terms[TERMS_MAX]; /* The newest first. */
+    struct term_start terms[TERMS_MAX]; /* Where each recent term begins, newest first. */
     size_t span_count;
     struct replica_span spans[SPANS_MAX];
 };
 
-/* The first entry of the log that has the term of entry `last`. */
+/* Returns the index of the first entry in the log that has the same term as entry `last`. */
 static uint64_t first_of_term(const struct replica_host *replica, uint64_t last)
 {
     uint64_t term = replica_host_term(replica, last);
@@ -52,8 +55,9 @@ static uint64_t first_of_term(const struct replica_host *replica, uint64_t last)
     return last;
 }
 
-/* Entries of a later term than the writer's may be those of a copy that has yet to find its rival.
- */
+/* Notes where each recent term begins, and ends the upload with the term of the last leader that
+ * took over the backup. Entries of a later term may come from a copy of the group that has yet to
+ * notice that it shares the backup. */
 static void note_terms(struct final_upload *upload, const struct replica_host *replica)
 {
     for (uint64_t last = upload->applied; upload->term_count < TERMS_MAX && last > 0;) {
@@ -149,7 +153,9 @@ static enum status put_span(const struct final_upload *upload, struct archive *a
     return status;
 }
 
-/* What a writer does before its first upload. A node with another archiveUrl ends here too. */
+/* Checks that the archive has this backup and that no other copy of the group writes to it, as a
+ * leader does before its first upload. The check also stops a node whose archiveUrl names another
+ * archive. */
 static enum status check_place(struct final_upload *upload, struct archive *archive,
                                struct object_call *call)
 {
@@ -162,7 +168,8 @@ static enum status check_place(struct final_upload *upload, struct archive *arch
                : status;
 }
 
-/* *reached: the last entry that is known to be archived. */
+/* Uploads the planned entries, and then the statement of how far the backup is complete. Advances
+ * *reached to the last entry that is known to be archived. */
 static enum status carry_out(struct final_upload *upload, struct object_call *call,
                              uint64_t *reached)
 {
@@ -174,7 +181,8 @@ static enum status carry_out(struct final_upload *upload, struct object_call *ca
         status = check_place(upload, archive, call);
     }
     uint64_t until_ms = uploader_now_ms() + TIME_MAX_MS;
-    // A replica that was away must not bring back what has expired since.
+    // Skip the entries that the archive already reports as uploaded, so that a replica that was
+    // away does not bring back objects that have expired since.
     *reached = stated.index > *reached ? stated.index : *reached;
     for (size_t i = 0; i < upload->span_count && status == STATUS_OK; i++) {
         const struct replica_span *span = &upload->spans[i];

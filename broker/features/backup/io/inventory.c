@@ -29,7 +29,9 @@ static int compare_checkpoints(const void *a, const void *b)
 
 struct listing {
     struct inventory *inventory;
-    size_t named; /* The checkpoints up to here came from checkpoint/, and are sorted. */
+    /* How many of the inventory's first checkpoints came from listing checkpoint/. They are
+     * sorted. */
+    size_t named;
 };
 
 static bool add_checkpoint(struct inventory *inventory, const struct stored_checkpoint *checkpoint)
@@ -74,7 +76,9 @@ static bool on_part(void *context, const char *key, uint64_t size)
     if (owner != NULL) {
         owner->parts_found++;
     } else {
-        (void)add_checkpoint(inventory, &part); // The parts of later checkpoints still count.
+        // Go on even if the inventory is full, to count the parts of the later checkpoints that it
+        // has.
+        (void)add_checkpoint(inventory, &part);
     }
     return true;
 }
@@ -109,7 +113,8 @@ static bool on_log(void *context, const char *key, uint64_t size)
 enum status inventory_take(struct archive *archive, struct object_call *call,
                            const struct backup_place *place, struct inventory *inventory)
 {
-    // Against the order of writing, so that an upload in progress never looks like a loss.
+    // List the folders in the reverse order of writing, so that an upload in progress never looks
+    // like a loss.
     struct listing listing = {.inventory = inventory};
     enum status status = archive_list(archive, call, backup_prefix(place, "checkpoint/").text,
                                       on_checkpoint, &listing);

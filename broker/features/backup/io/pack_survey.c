@@ -63,7 +63,8 @@ enum status pack_survey_run(struct pack_survey *survey, struct archive *archive,
                             struct object_call *call, const char *group)
 {
     enum status status = STATUS_OK;
-    // A group never returns to a lineage, so the packs of each follow one another.
+    // List each backup's folder once. A group never returns to an earlier backup (lineage), so the
+    // packs of each backup are adjacent.
     for (size_t i = 0; i < survey->count && status == STATUS_OK; i++) {
         uint64_t lineage = survey->packs[i].lineage;
         if (i == 0 || lineage != survey->packs[i - 1].lineage) {

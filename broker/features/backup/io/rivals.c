@@ -16,7 +16,9 @@ void rivals_note(struct rivals *rivals, struct backup_writer writer, uint64_t in
     if (at == known->writer_count) {
         rivals->found |= !writer_is_forgotten(known, writer);
     } else if (at + 1 < known->writer_count && index >= known->writers[at + 1].index) {
-        rivals->found = true; // It went on where our log says that it was replaced.
+        // The leader uploaded entries beyond the point at which the local log says that it was
+        // replaced.
+        rivals->found = true;
     } else if (index > rivals->reached[at].index) {
         rivals->reached[at].index = index;
         rivals->reached[at].term = term;

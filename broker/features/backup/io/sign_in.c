@@ -1,12 +1,15 @@
-/* What a new leader does before it uploads: it takes over in the log, looks for rivals in the
- * archive, and leaves its signature there. */
+/* The steps that a new leader takes before it uploads. It logs that it takes over the backup,
+ * checks that no other copy of the group writes there (rivals.h), and adds its signature to the
+ * archive's catalog (signatures.h). */
 #include "broker/core/positions/reverts.h"
 #include "broker/features/backup/io/uploader_internal.h"
 #include "broker/machine/state/feature.h"
 
 #include <inttypes.h>
 
-/* A predecessor leaves one unrecorded object. Only lost entries leave more. */
+/* The most listings with which rivals_look() follows the archived log beyond the last recorded
+ * upload. A previous leader leaves one unrecorded object; there are more only if the group has lost
+ * entries. */
 enum { HOPS_MAX = 64 };
 
 static uint64_t fresh_number(struct group_host *host)
@@ -45,7 +48,7 @@ enum status signatures_survey(struct archive *archive, struct object_call *call,
 
 struct scouting {
     struct rivals *rivals;
-    uint64_t last; /* The highest entry that was seen. */
+    uint64_t last; /* The highest entry index that the listings have shown. */
 };
 
 static bool on_checkpoint(void *context, const char *key, uint64_t size)
@@ -71,8 +74,9 @@ static bool on_log(void *context, const char *key, uint64_t size)
     return true;
 }
 
-/* Every upload continues a recorded one, so a rival's log is found without listing all of it. If
- * that has expired, its checkpoints give it away. */
+/* Every upload continues a recorded one, so listing only the objects after the last recorded upload
+ * finds the log of another copy of the group. If those objects have expired, that copy's
+ * checkpoints reveal it. */
 enum status rivals_look(struct archive *archive, struct object_call *call,
                         const struct backup_place *place, struct rivals *rivals)
 {
@@ -114,7 +118,8 @@ bool leave_to_rivals(struct task *task, const struct rivals *rivals)
     if (!rivals_exist(rivals, term_of, host->replica)) {
         return false;
     }
-    // A deposed leader takes its successor for a rival, but its record is rejected.
+    // A deposed leader also gets here, because it mistakes its successor for another copy of the
+    // group. That is harmless, since its BACKUP_FORK is rejected.
     log_warn(&host->log, "the backup holds entries that this group lacks, beginning a new one",
              "backup=%016" PRIx64 "; it is left as it is; see `raftmq backup list`",
              task->place.lineage);
@@ -124,7 +129,8 @@ bool leave_to_rivals(struct task *task, const struct rivals *rivals)
     return true;
 }
 
-/* A host that was left out of a restore keeps its old topology, but its replicas resync. */
+/* Returns whether this node's topology is from an earlier epoch than its replica. That happens on a
+ * host that was left out of a restore: it keeps its old topology, while its replicas resync. */
 static bool topology_is_behind(const struct group_host *host)
 {
     const struct topology *topology = host->broker.topology;
@@ -138,7 +144,8 @@ static enum status sign(struct task *task, struct archive *archive, struct objec
     return signature_put(archive, call, &task->uploader->sign_in.signature, task->writer);
 }
 
-/* For a leader that cannot vouch for its cluster's id. */
+/* Signs the backup with the cluster id from its earlier signatures, for a leader whose own cluster
+ * id may be out of date. */
 static enum status sign_as_before(struct task *task, struct archive *archive,
                                   struct object_call *call)
 {
@@ -216,7 +223,8 @@ bool sign_in_tick(struct uploader *uploader)
     uint64_t cluster_id =
         broker->topology == NULL ? sign_in->cluster_id : cluster_of(uploader->host);
     bool states = machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
-    // A signature never changes, so saying something else in it takes another writer.
+    // A signature in the archive is never overwritten, so the leader takes over the backup again,
+    // with a new writer id, when the signature's content has to change.
     bool current = sign_in->writer_id != 0 && sign_in->term == broker->state.term &&
                    sign_in->cluster_id == cluster_id && sign_in->states == states &&
                    sign_in->writer_id == backup_current_writer(machine_backup(broker->machine)).id;

@@ -2,9 +2,10 @@
 
 #include <inttypes.h>
 
-/* The content: u32 version, u32 seed, u64 cluster id, parent and began_ms, then the names of the
- * cluster and the group, each after its u8 size. From feature level 4 on a u8 1 follows: the
- * writer makes statements. A later release may append to it. */
+/* A signature object contains u32 version, u32 seed, u64 cluster id, parent and began_ms, then the
+ * names of the cluster and the group, each after its u8 size. From feature level 4 on, a u8 1
+ * follows, which means that the leader writes statements (statement.h). A later release may append
+ * more. */
 enum { VERSION = 1, AT_NAMES = 32, SIZE_MAX_READ = 4096, TRIED_MAX = 2 * BACKUP_WRITERS_MAX };
 
 enum status signature_put(struct archive *archive, struct object_call *call,
@@ -73,7 +74,7 @@ static enum status read_one(struct archive *archive, struct object_call *call, u
     return status;
 }
 
-/* The last TRIED_MAX, as a ring. */
+/* The last TRIED_MAX leaders whose signatures were listed, in a ring buffer. */
 struct writers {
     size_t count;
     struct backup_writer of[TRIED_MAX];
@@ -112,7 +113,9 @@ enum status signature_get(struct archive *archive, struct object_call *call, uin
             break;
         }
         if (status != STATUS_OK && status != STATUS_CORRUPT && status != STATUS_NOT_FOUND) {
-            return found && status == STATUS_DENIED ? STATUS_OK : status; // An earlier key.
+            // An older signature may be encrypted with a key that has been dropped. The newer one
+            // will do then.
+            return found && status == STATUS_DENIED ? STATUS_OK : status;
         }
     }
     return found ? STATUS_OK : status;

@@ -1,6 +1,6 @@
 #include "broker/features/backup/io/statement.h"
 
-/* The content: u64 time_ms, index and period_ms. A later release may append to it. */
+/* A statement object contains u64 time_ms, index and period_ms. A later release may append more. */
 enum { STATEMENT_SIZE = 24, SIZE_MAX_READ = 4096 };
 
 enum status statement_put(struct archive *archive, struct object_call *call,

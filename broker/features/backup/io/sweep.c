@@ -1,5 +1,5 @@
-/* The sweep compares the archive with what the log records, and deletes what no restore within the
- * window needs. */
+/* The sweep is a leader's periodic check of its backup. It compares the archive with the uploads
+ * that the log records, and deletes the objects that no restore within the restore window needs. */
 #include "broker/features/backup/io/uploader_internal.h"
 #include "broker/features/tiering/requests/readers/pack_names.h"
 
@@ -8,12 +8,15 @@
 enum {
     PER_WINDOW = 8,
     PERIOD_MAX_MS = 10 * 60 * 1000,
-    REST_FACTOR = 20,     /* A listing takes at most this fraction of the time, */
-    WISH_REST_FACTOR = 2, /* or this, if operators ask for more. */
+    /* The pause after a sweep is at least this many times as long as the sweep took. */
+    REST_FACTOR = 20,
+    /* A sweep that an operator requests waits this many times as long as the last sweep took. */
+    WISH_REST_FACTOR = 2,
     PACK_SPOT_SIZE = 16 * ARCHIVE_CHUNK_SIZE,
 };
 
-/* Of all that are offered, each is kept with the same probability. */
+/* Returns whether the object that is being listed becomes the sample to read back. This is
+ * reservoir sampling, so every object is equally likely to be the final choice. */
 static bool spot_takes(struct spot_check *spot)
 {
     bool takes = spot->fault[0] == '\0' && random_below(&spot->random, ++spot->seen) == 0;
@@ -52,8 +55,8 @@ static void on_checkpoint(struct task *task, const struct checkpoint_object *nam
     }
 }
 
-/* Shows a store that corrupts objects, or a key that was dropped too early, before a restore does.
- */
+/* Reads the sampled object back, to detect a corrupting archive or an encryption key that was
+ * dropped too early, before a restore depends on it. */
 static enum status check_spot(struct spot_check *spot, struct archive *archive,
                               struct object_call *call)
 {
@@ -71,7 +74,8 @@ static enum status check_spot(struct spot_check *spot, struct archive *archive,
     return STATUS_OK;
 }
 
-/* Without a signature that can be read, no restore finds the lineage. */
+/* Checks that this leader's signature in catalog/ is still readable, because no restore finds a
+ * backup without one. */
 static enum status check_signature(struct task *task, struct archive *archive,
                                    struct object_call *call)
 {
@@ -134,7 +138,8 @@ static bool signature_is_expired(const void *context, const char *key)
     return signature_key_parse(key, &lineage, &writer) && writer_is_forgotten(context, writer);
 }
 
-/* In the reverse order of writing, so that an interruption leaves nothing that looks complete. */
+/* Deletes the expired objects in the reverse order of writing, so that an interruption leaves no
+ * partial checkpoint that looks complete. */
 static enum status remove_expired(struct task *task, struct archive *archive,
                                   struct object_call *call)
 {
@@ -166,8 +171,8 @@ static void after_expiry(struct task *task)
 
 /* ---- Judging ---- */
 
-/* The newest checkpoint from which the whole window can be restored. A step of the clock is no
- * age. */
+/* Chooses the anchor: the newest checkpoint from which the whole restore window can be restored. A
+ * jump of the clock does not count toward a checkpoint's age. */
 static void choose_anchor(struct uploader *uploader)
 {
     struct sweep *sweep = &uploader->sweep;
@@ -233,7 +238,8 @@ static void schedule(struct uploader *uploader)
     uploader->sweep.rested_ms = now + (now - uploader->sweep.began_ms) * WISH_REST_FACTOR;
 }
 
-/* Nothing can be uploaded again for these. */
+/* Reports missing history packs and unreadable objects, which the leader cannot repair by uploading
+ * them again. */
 static void note_faults(struct uploader *uploader)
 {
     struct sweep *sweep = &uploader->sweep;
@@ -277,7 +283,8 @@ static void after_survey(struct task *task)
     sweep->checked_ms = clock_wall_ms(clock_system()) - (uploader_now_ms() - sweep->began_ms);
     retired_groups_find(uploader);
     if (has_garbage(sweep)) {
-        // Only the current leader can commit this, so a deposed one deletes nothing.
+        // Log the deletion first. Only the current leader can commit the entry, so a deposed leader
+        // deletes nothing.
         task_record(
             task,
             (struct operation_backup){.action = BACKUP_EXPIRE, .position = sweep->anchor.log_first},
@@ -292,7 +299,8 @@ void sweep_tick(struct uploader *uploader, bool active)
     if (task->state != TASK_IDLE) {
         return;
     }
-    // The lane forgets a failure at its next success, which may be that of a checkpoint.
+    // Keep the error of a failed listing here. The archive's job queue (lane) forgets a failure at
+    // its next success, which may be an unrelated checkpoint upload.
     if (sweep->surveying && task->failures > 0) {
         memcpy(sweep->fault, task->job.call.error, sizeof sweep->fault);
         sweep->due_ms = 0;

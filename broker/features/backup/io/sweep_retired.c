@@ -1,4 +1,5 @@
-/* A retired broker group has no leader to expire its backup, so the metadata group's does. */
+/* Deletes the backups of retired broker groups. Such a group has no leader that could expire its
+ * backup, so the metadata group's leader does that. */
 #include "broker/features/backup/io/uploader_internal.h"
 
 struct retired_group {
@@ -6,7 +7,8 @@ struct retired_group {
     uint64_t retired_ms;
 };
 
-/* If the topology has dropped the operation, that ended before the newest one began. */
+/* Returns when the group was retired. If the topology no longer lists that operation, it returns
+ * the start of the newest operation, by which the retirement had ended. */
 static uint64_t retired_ms(const struct topology *topology, const struct topology_group *group)
 {
     uint64_t latest_ms = 0;
@@ -38,11 +40,13 @@ void retired_groups_find(struct uploader *uploader)
     }
 }
 
-/* A lineage that went on after the retirement belongs to a copy of this cluster. */
+/* Deletes a retired group's backup, unless it has entries from after the retirement. Such a backup
+ * belongs to a copy of this cluster. */
 static enum status remove_if_ended(const struct backup_place *place, uint64_t retired_ms,
                                    struct archive *archive, struct object_call *call)
 {
-    enum { STOP_MS = 60 * 1000 }; // Nodes learn of a retirement by polling.
+    // How long a group may go on after its retirement, which nodes learn of by polling.
+    enum { STOP_MS = 60 * 1000 };
     struct inventory inventory = {0};
     enum status status = inventory_take(archive, call, place, &inventory);
     bool ended = inventory_newest_ms(&inventory) <= retired_ms + STOP_MS;
@@ -57,7 +61,8 @@ static enum status consider(const struct sweep *sweep, uint64_t lineage, struct 
     enum status status = signature_get(archive, call, lineage, &signature);
     if (status == STATUS_DENIED || status == STATUS_CORRUPT || status == STATUS_NOT_FOUND ||
         status == STATUS_NOT_SUPPORTED) {
-        return STATUS_OK; // Another cluster's, with its own key.
+        // Skip an unreadable backup, which may be another cluster's, with its own key.
+        return STATUS_OK;
     }
     for (size_t at = 0; status == STATUS_OK && at < sweep->retired.size;
          at += sizeof(struct retired_group)) {

@@ -1,13 +1,17 @@
-/* Checkpoints: a frozen view of the store is uploaded part by part. */
+/* Uploads checkpoints: a frozen view of the store goes to the archive part by part. */
 #include "broker/features/backup/io/uploader_internal.h"
 
 #include <inttypes.h>
 
 enum {
-    /* A restore replays the log from a checkpoint on. One is due after so much log, */
+    /* The least growth of the log, in bytes, that makes a new checkpoint upload due. Checkpoints
+     * limit how much log a restore replays. */
     LOG_BETWEEN_MIN = LIMITS_PICK(16, 2) * SEGMENT_SIZE,
-    LOG_PER_CHECKPOINT = 2, /* but not before the log has grown by so many times its size; */
-    /* and so often in a restore window, since only a later checkpoint lets old objects expire. */
+    /* A checkpoint is due by growth only once the log has grown by this many times the last
+     * checkpoint's size. */
+    LOG_PER_CHECKPOINT = 2,
+    /* A group that changes uploads a checkpoint at least this many times per restore window, since
+     * only a later checkpoint lets old objects expire. */
     PER_WINDOW = 4,
 };
 
@@ -66,14 +70,16 @@ static bool is_due(const struct uploader *uploader, const struct machine_backup 
 {
     const struct group_host *host = uploader->host;
     if (known->index == 0) {
-        return false; // Where the archived log begins is not known yet.
+        // Wait for the first upload of the log, which fixes where the archived log begins.
+        return false;
     }
     if (known->checkpoint_index == 0 || uploader->checkpoint.wanted) {
         return true;
     }
     uint64_t grown = known->position - known->checkpoint_mark;
     uint64_t period_ms = host->settings->archive.restore_window_ms / PER_WINDOW;
-    // While a backlog is uploaded, the log has yet to reach the last checkpoint.
+    // No checkpoint is due until the archived log has passed the last one, which takes a while if
+    // there is a backlog.
     return known->changed_index > known->checkpoint_index &&
            known->index > known->checkpoint_index &&
            host->checkpointer.written_index > known->checkpoint_index &&

@@ -1,4 +1,5 @@
-/* The log: frames are read, verified, uploaded and recorded, one object at a time. */
+/* Uploads the log, one object at a time: the leader reads frames, verifies them, puts them in the
+ * archive, and records the upload in the log. */
 #include "broker/features/backup/io/uploader_internal.h"
 
 #include <inttypes.h>
@@ -8,7 +9,7 @@ static struct log_upload *upload_of(struct task *task)
     return CONTAINER_OF(task, struct log_upload, task);
 }
 
-/* A flipped bit on the local disk must not reach the backup. */
+/* Every frame is verified, so that a flipped bit on the local disk does not reach the backup. */
 uint64_t log_object_verify(struct log_object *object, struct buf *frames, uint32_t seed)
 {
     uint64_t index = object->first;
@@ -26,7 +27,8 @@ uint64_t log_object_verify(struct log_object *object, struct buf *frames, uint32
             object->time_ms = reader.time_ms;
         }
         object->term = frame.term;
-        // These are a replica's own, and two replicas may upload one name (final_upload.h).
+        // Clear the fields that differ between replicas, because two replicas may upload an object
+        // of the same name (final_upload.c).
         frame.durable_mark = frame.previous = 0;
         log_frame_encode(&frame, seed, frames->data + at);
         at += log_frame_size(payload.size);
@@ -56,7 +58,7 @@ static void after_record(struct task *task)
                   "between them and the next checkpoint can be restored",
                   upload->after + 1, upload->object.first - 1);
     }
-    // A backlog does not wait for the next tick.
+    // Begin the next upload at once, so that a backlog does not wait for the next tick.
     log_upload_tick(task->uploader, task->uploader->sign_in.done);
 }
 
@@ -99,7 +101,9 @@ static bool is_due(const struct log_upload *upload, uint64_t applied)
     const struct machine_backup *known = &upload->task.known;
     uint64_t interval_ms = upload->task.uploader->host->settings->archive.interval_ms;
     if (upload->span.last_index < applied || known->index < known->checkpoint_index) {
-        return true; // The object is full, or a checkpoint is of no use without it.
+        // Upload at once if the object is full, or if an archived checkpoint is unusable without
+        // these entries.
+        return true;
     }
     return known->changed_index > known->index &&
            (upload->started_ms == 0 || known->index < upload->flush_index ||
@@ -141,7 +145,8 @@ void log_upload_tick(struct uploader *uploader, bool active)
     if (upload->task.state != TASK_IDLE) {
         return;
     }
-    // A failed put is repeated with the same frames, so that an outage leaves no pile of orphans.
+    // Repeat a failed upload with the same frames, and so the same name, so that an outage leaves
+    // no pile of unrecorded objects.
     bool repeat = active && upload->corrupt_position == 0 && upload->after == backup->index &&
                   upload->object.writer.id == backup_current_writer(backup).id;
     if (upload->corrupt_position != 0) {

@@ -1,4 +1,5 @@
-/* Statements (statement.h). They are not logged, so an idle group still rests. */
+/* The leader regularly publishes how far its backup is complete (statement.h). These statements are
+ * not logged, so an idle group still writes nothing to its log. */
 #include "broker/core/read/read_index.h"
 #include "broker/features/backup/io/uploader_internal.h"
 #include "broker/machine/state/feature.h"
@@ -13,11 +14,12 @@ bool statement_of_now(const struct uploader *uploader, struct statement *stateme
         return false;
     }
     if (broker_leads(broker)) {
-        // Or a clock that stands still could give a later change a time within the statement.
+        // Advance the log's clock to now. Otherwise a clock that stands still could give a later
+        // change a time that the statement covers.
         log_clock_saw(&broker->log_clock, now_ms);
     }
     *statement = (struct statement){
-        .time_ms = now_ms - 1, // This millisecond is not over.
+        .time_ms = now_ms - 1, // The current millisecond may still get changes.
         .index = state == READ_INDEX_APPLIED ? machine_backup(broker->machine)->changed_index
                                              : committed.index,
         .period_ms = broker->settings->archive.interval_ms,
@@ -38,8 +40,9 @@ static void after_put(struct task *task)
     statements->due_ms = uploader_now_ms() + statements->moving.period_ms;
 }
 
-/* A follower's failure is no fault of the backup yet, so it stays out of the lane's health. A
- * leader reads only to show that its archive responds, since a sweep may rightly take long. */
+/* Reads the backup's statement, and always reports success. A follower's failure to read is no
+ * fault of the backup yet, so it stays out of the archive's health. A leader reads only to show
+ * that its archive responds, since a full check may rightly take long. */
 static enum status get(struct task *task, struct archive *archive, struct object_call *call)
 {
     call->hurried = true;
@@ -50,7 +53,8 @@ static enum status get(struct task *task, struct archive *archive, struct object
     return STATUS_OK;
 }
 
-/* A busy group always has newer changes, so one moment is held until the archive has reached it. */
+/* Chooses the newest statement whose entries are archived. A busy group always has newer changes,
+ * so one candidate is held fixed until the upload has reached it. */
 static void advance(struct statements *statements, uint64_t archived)
 {
     if (statements->latest.index <= archived) {

@@ -64,10 +64,12 @@ void uploader_wish(struct uploader *uploader, enum backup_wish wish)
     if (uploader == NULL) {
         return;
     }
-    // Followers check by a statement, and a new leader can make none before it has uploaded.
+    // A request for a check also uploads the log if this leader has published no statement yet.
+    // Followers check by reading a statement, which a new leader can write only after an upload.
     if (wish == BACKUP_WISH_FLUSH || uploader->statements.published.time_ms == 0) {
         uploader->log.flush_index = machine_applied_index(uploader->host->machine);
-        uploader->log.task.due_ms = 0; // The archive may be back.
+        // Skip the backoff, since the archive may be reachable again.
+        uploader->log.task.due_ms = 0;
     }
     if (wish != BACKUP_WISH_FLUSH) {
         uploader->sweep.wished = uploader->statements.read_wanted = true;
@@ -92,7 +94,8 @@ static void look(const struct uploader *uploader, struct backup_view *view,
         .enabled = true,
         .restorable = backup_restorable(backup) && !uploader->checkpoint.wanted &&
                       !uploader->sweep.lacks_packs,
-        // What failed under a former leader is not tried again here, and so never succeeds.
+        // Only a leader reports a failure. A former leader does not retry its failed uploads, so
+        // their error would never clear.
         .failing = (failing || health->error[0] != '\0') && broker_leads(&host->broker),
         .lag_bytes = waits && storage.log_end > archived ? storage.log_end - archived : 0,
         .gaps = backup->gaps,

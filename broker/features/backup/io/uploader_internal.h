@@ -1,4 +1,4 @@
-/* The parts of the uploader. */
+/* The state and the functions that the files of the backup uploader share. */
 #ifndef BROKER_FEATURES_BACKUP_IO_UPLOADER_INTERNAL_H
 #define BROKER_FEATURES_BACKUP_IO_UPLOADER_INTERNAL_H
 
@@ -11,27 +11,30 @@
 
 enum task_state {
     TASK_IDLE,
-    TASK_WORKING,   /* A job or a read is under way. */
-    TASK_RECORDING, /* Its operation waits for room in a batch. */
+    TASK_WORKING,   /* An archive job or a read of the log is under way. */
+    TASK_RECORDING, /* The task's BACKUP operation waits for space in a batch. */
     TASK_PROPOSED,
 };
 
 struct task;
-/* Called with an idle task, and only if its writer is still the current one. */
+/* The next step of a task. It is called with the task idle, and only if this replica still leads
+ * and uploads under the task's writer id. */
 typedef void task_step(struct task *task);
 typedef enum status task_job(struct task *task, struct archive *archive, struct object_call *call);
 
-/* A sequence of jobs and records, one at a time. A failure ends it and delays the next one. */
+/* A sequence of archive jobs and BACKUP operations that run one at a time. A failure ends the
+ * sequence and delays the next one. */
 struct task {
     struct uploader *uploader;
     enum task_state state;
     struct archive_job job;
     task_job *run;
-    task_step *next; /* After a success; may be NULL. */
+    task_step *next; /* The step to run after a success; may be NULL. */
     struct operation_backup record;
-    uint64_t due_ms; /* Monotonic: no sequence begins before. */
+    uint64_t due_ms; /* The monotonic time before which no new sequence begins. */
     unsigned failures;
-    /* As of the beginning of the sequence. Jobs read these, and never the machine. */
+    /* A snapshot of the backup's state from when the sequence began. Jobs run in other threads, so
+     * they read this snapshot and never the state machine. */
     struct machine_backup known;
     struct backup_place place;
     struct backup_writer writer;
@@ -41,10 +44,11 @@ struct sign_in {
     struct task task;
     struct rivals rivals;
     struct signature signature;
-    uint64_t writer_id; /* Of this leader; 0: it has yet to take over. */
+    /* The id under which this leader uploads; 0: it has yet to take over the backup. */
+    uint64_t writer_id;
     uint64_t term;
     uint64_t cluster_id;
-    bool states; /* As in its signature. */
+    bool states; /* This leader writes statements (statement.h), as its signature says. */
     bool done;
 };
 
@@ -52,69 +56,90 @@ struct log_upload {
     struct task task;
     struct replica_read read;
     struct replica_span span;
-    struct buf frames;   /* Empty unless they are being read, or await a successful put. */
-    uint64_t after;      /* The archived index that they continue. */
-    uint64_t as_of_ms;   /* Log time at which they were all that was applied; or 0. */
-    uint64_t started_ms; /* Monotonic: of the last upload that took all there was. */
+    /* The frames to upload. Empty unless they are being read or await a successful upload. */
+    struct buf frames;
+    uint64_t after; /* The index of the last archived entry when the frames were read. */
+    /* The log's time at which the frames reached the last applied entry; 0 if they did not. */
+    uint64_t as_of_ms;
+    /* The monotonic start time of the last upload that included all applied entries. */
+    uint64_t started_ms;
     struct log_object object;
-    uint64_t flush_index;      /* Up to here, entries do not wait for the interval. */
-    uint64_t corrupt_position; /* Set by the job; 0: the frames are intact. */
+    /* Entries up to this index are uploaded without waiting for the interval. */
+    uint64_t flush_index;
+    /* The position of a corrupt frame that the upload found; 0: all are intact. */
+    uint64_t corrupt_position;
     uint32_t seed;
 };
 
 struct checkpoint_upload {
-    void *image; /* Of the store; NULL between uploads. */
+    void *image; /* The frozen view of the store; NULL between uploads. */
     struct image_source source;
     struct checkpoint_object object;
     uint64_t size;
-    bool wanted; /* The recorded one is not in the archive. */
+    bool wanted; /* The archive lacks the checkpoint that the log records, so a new one is due. */
 };
 
-/* A leader publishes statements. A follower reads them, to show that it has the same archive. */
+/* The statements of how far the backup is complete (statement.h). A leader publishes them. A
+ * follower reads them, to show that it reaches the same archive. */
 struct statements {
     struct task task;
-    struct statement latest;    /* Of this replica's last moment as an undoubted leader. */
-    struct statement waiting;   /* An earlier one, until its entries are archived. */
-    struct statement ready;     /* The newest whose entries are. */
-    struct statement moving;    /* The job's. */
-    struct statement published; /* By the current writer. */
-    uint64_t due_ms;            /* Monotonic. */
+    /* The statement for the last moment at which this replica was sure that it leads. */
+    struct statement latest;
+    /* An earlier statement that is held until its entries are archived. */
+    struct statement waiting;
+    struct statement ready;  /* The newest statement whose entries are all archived. */
+    struct statement moving; /* The statement that the running archive job writes or reads. */
+    /* The last statement that this leader has written since it took over the backup. */
+    struct statement published;
+    uint64_t due_ms; /* The monotonic time at which the next statement is due. */
     bool read_wanted;
     bool reading;
-    uint64_t seen_ms; /* The time of the statement that a follower has read; 0: there was none. */
-    char fault[OBJECT_ERROR_SIZE]; /* Why not. */
+    /* The time in the statement that a follower last read; 0: it could read none. */
+    uint64_t seen_ms;
+    char fault[OBJECT_ERROR_SIZE]; /* Why the statement could not be read; empty after a success. */
 };
 
-/* One object that a sweep reads back. */
+/* One randomly chosen object that the leader reads back whenever it checks the archive. */
 struct spot_check {
     struct random random;
-    uint64_t seen;                 /* Objects that it was drawn from. */
-    struct object_key key;         /* Empty: there is none. */
-    struct archive_range range;    /* Of a pack; size 0: all of another object. */
-    char fault[OBJECT_ERROR_SIZE]; /* If set, the object is read again until it is good or gone. */
+    uint64_t seen;         /* How many objects the sample was drawn from. */
+    struct object_key key; /* The sampled object; empty if there is none. */
+    /* The range to read if the object is a history pack; size 0: read the whole object. */
+    struct archive_range range;
+    /* The error of the last read. While it is set, each check reads the same object again, until
+     * that is intact or gone. */
+    char fault[OBJECT_ERROR_SIZE];
 };
 
 struct sweep {
-    struct spot_check spot;        /* The job's while that runs; */
-    char fault[OBJECT_ERROR_SIZE]; /* this is the loop's, and has any fault of the backup. */
+    struct spot_check spot; /* Owned by the archive job while that runs. */
+    /* The last fault that a sweep found in the backup, or empty. Only the loop thread uses it. */
+    char fault[OBJECT_ERROR_SIZE];
     struct inventory inventory;
     struct pack_survey packs;
     bool lacks_packs;
     bool surveying;
-    bool wished;  /* Somebody waits for a survey that begins from now on, */
-    bool awaited; /* or for the one under way. */
-    bool extra;   /* That one is out of turn, and reads no further object back. */
+    bool wished;  /* A check of the archive was requested, and has yet to begin. */
+    bool awaited; /* The check under way is one that was requested. */
+    /* The check under way began ahead of schedule on request, so it samples no new object. */
+    bool extra;
     struct rivals rivals;
-    bool signed_in;                  /* The writer's signature is intact. */
-    bool forgotten_signatures;       /* There are some to delete. */
-    struct checkpoint_object anchor; /* What precedes it expires; index 0: nothing does. */
-    struct buf retired;              /* struct retired_group */
+    bool signed_in; /* This leader's signature in the archive's catalog is intact. */
+    /* The catalog has signatures of leaders that the state no longer remembers, to be deleted. */
+    bool forgotten_signatures;
+    /* The oldest checkpoint to keep. The objects that precede it expire; index 0: nothing
+     * expires. */
+    struct checkpoint_object anchor;
+    /* The retired groups whose backups have expired, as an array of struct retired_group. */
+    struct buf retired;
     uint64_t cluster_id;
-    uint64_t began_ms; /* Monotonic, as is the next. */
+    /* The monotonic time at which the last sweep began. due_ms is monotonic too. */
+    uint64_t began_ms;
     uint64_t due_ms;
-    uint64_t rested_ms;  /* Monotonic: no wish begins one before. */
-    uint64_t checked_ms; /* Wall clock: when this writer's last complete survey began; or 0. */
-    uint64_t oldest_ms;  /* The earliest time that can be restored; 0: not known. */
+    uint64_t rested_ms; /* The monotonic time before which no requested sweep begins. */
+    /* The wall-clock time at which this leader's last complete check of the archive began; or 0. */
+    uint64_t checked_ms;
+    uint64_t oldest_ms; /* The earliest time that can be restored; 0: not known. */
     uint64_t size;
 };
 
@@ -122,20 +147,23 @@ struct uploader {
     struct group_host *host;
     struct sign_in sign_in;
     struct log_upload log;
-    struct task upkeep; /* Of the next two, so that a sweep never sees half a checkpoint. */
+    /* The one task that runs both checkpoint uploads and sweeps, so that a sweep never sees half a
+     * checkpoint. */
+    struct task upkeep;
     struct checkpoint_upload checkpoint;
     struct sweep sweep;
     struct statements statements;
-    uint64_t opened_ms; /* Monotonic. */
+    uint64_t opened_ms; /* The monotonic time at which the uploader was created. */
 };
 
 /* --- task.c --- */
 
 uint64_t uploader_now_ms(void);
-/* May a sequence begin? If so, the task takes its snapshot of the state. */
+/* Returns whether the task is idle and past its backoff. If so, the task takes a snapshot of the
+ * backup's state for a new sequence. */
 bool task_begin(struct task *task);
 void task_submit(struct task *task, enum archive_lane lane, task_job *run, task_step *next);
-/* Proposes the operation in the name of the task's writer. */
+/* Proposes a BACKUP operation under the task's writer id, and calls `next` once it is applied. */
 void task_record(struct task *task, struct operation_backup record, task_step *next);
 /* Ends a step that the caller began by setting TASK_WORKING. */
 void task_finish(struct task *task, enum status status);
@@ -143,37 +171,42 @@ void task_tick(struct task *task);
 
 /* --- sign_in.c --- */
 
-/* True once this leader may upload. */
+/* Advances a new leader's takeover of the backup. Returns true once this leader may upload. */
 bool sign_in_tick(struct uploader *uploader);
-/* Visits the lineage's signatures for rivals_note(). *forgotten: one of them is of a writer that
- * the state has forgotten. */
+/* Lists the backup's signatures, and passes each to rivals_note(). Sets *forgotten if one is from a
+ * leader that the state no longer remembers. */
 enum status signatures_survey(struct archive *archive, struct object_call *call, uint64_t lineage,
                               struct rivals *rivals, bool *forgotten);
-/* The same with the objects that a rival may have added to what `rivals->known` records. */
+/* Lists the signatures, the checkpoints and the unrecorded log objects that another copy of the
+ * group may have added, and passes each to rivals_note(). */
 enum status rivals_look(struct archive *archive, struct object_call *call,
                         const struct backup_place *place, struct rivals *rivals);
-/* If there are rivals, it proposes a new lineage and returns true. */
+/* If another copy of the group writes to the backup, this proposes to continue in a new backup, and
+ * returns true. */
 bool leave_to_rivals(struct task *task, const struct rivals *rivals);
 
 /* --- upload_log.c, upload_checkpoint.c, upload_statement.c, sweep.c ---
  * `active` is what sign_in_tick() returned. */
 
 void log_upload_tick(struct uploader *uploader, bool active);
-/* Verifies the frames of `object`, makes them the same on every replica, and completes its name.
- * Returns the position of the first corrupt one, or 0. Any thread. */
+/* Verifies the frames of `object`, clears their fields that differ between replicas, and sets the
+ * object's term and time. Returns the position of the first corrupt frame, or 0. Any thread. */
 uint64_t log_object_verify(struct log_object *object, struct buf *frames, uint32_t seed);
 void statements_tick(struct uploader *uploader, bool active);
-/* What the archive will be able to state once it has that index. False unless this replica leads,
- * and is sure of that. */
+/* Fills in the statement "all changes until now are in the entries up to this index", to be
+ * published once that index is archived. Returns false unless this replica is sure that it
+ * leads. */
 bool statement_of_now(const struct uploader *uploader, struct statement *statement);
 void checkpoint_upload_tick(struct uploader *uploader, bool active);
-/* Unless its upload runs. It keeps files of the store from being deleted. */
+/* Closes the frozen view of the store, unless its upload is running. An open view keeps files of
+ * the store from being deleted. */
 void checkpoint_upload_close_image(struct uploader *uploader);
 void sweep_tick(struct uploader *uploader, bool active);
 
 /* --- sweep_retired.c --- */
 
-/* Notes the broker groups that were retired before the restore window. */
+/* Notes the broker groups that were retired longer ago than the restore window, so that their
+ * backups are deleted. */
 void retired_groups_find(struct uploader *uploader);
 enum status retired_groups_remove(const struct sweep *sweep, struct archive *archive,
                                   struct object_call *call);

@@ -14,7 +14,8 @@ static void wish(const struct broker *broker, enum backup_wish what)
 enum status process_backup_flush(struct broker *broker, struct request *request)
 {
     wish(broker, BACKUP_WISH_FLUSH);
-    // Also a leader without an archive knows which backup lacks its changes.
+    // The response names the backup even if this leader has no archive, so that the caller learns
+    // which backup lacks the leader's changes.
     request_add_i64(request, "backup", (int64_t)machine_backup(broker->machine)->lineage);
     broker->ports->describe(broker->ports->context, &request->body);
     return STATUS_OK;

@@ -1,9 +1,9 @@
-/* What each event of the machine does to the backup (state_kind.h). */
+/* How each event of the state machine affects the backup's state (state_kind.h). */
 #include "broker/features/backup/state/backup_life.h"
 #include "broker/machine/state_answers.h"
 
 // clang-format off
-/* How far the archive has the log. */
+/* The state that records how much of the log is archived. */
 KIND(BACKUP,
     .checkpoint = RUNS(backup_checkpoint),
     .hash = RUNS(backup_hash),

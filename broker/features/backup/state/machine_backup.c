@@ -1,4 +1,5 @@
-/* BACKUP. The row exists only once it says something, so a group without an archive has none. */
+/* Applies the BACKUP operation, and stores the backup's state in one row of the checkpoint. The row
+ * is left out while that state is empty, so a group without an archive has none. */
 #include "broker/features/backup/state/backup_life.h"
 #include "broker/machine/machine_internal.h"
 
@@ -42,7 +43,8 @@ struct backup_progress machine_backup_progress(const struct machine *machine)
 void backup_note_operation(struct machine *machine, enum operation_type type)
 {
     struct machine_backup *backup = machine->backup;
-    // An idle group logs these too, and would go on uploading the records of its own uploads.
+    // Operations that an idle group logs too do not count as changes. Otherwise the group would
+    // keep uploading the records of its own uploads.
     if (backup->lineage != 0 && !operation_has(type, TRAIT_IDLE)) {
         backup->changed_ms = has_changes(backup) ? backup->changed_ms : machine->meta.clock_ms;
         backup->changed_index = machine->entry_index;
@@ -121,7 +123,7 @@ static enum status note_checkpoint(struct machine *machine,
 {
     struct machine_backup *backup = machine->backup;
     if (backup->index == 0 || operation->position < backup->first_position) {
-        return STATUS_STALE; // A gap has come in between.
+        return STATUS_STALE; // The archived log has a gap since this checkpoint was taken.
     }
     backup->checkpoint_index = operation->index;
     backup->checkpoint_size = operation->size;
@@ -198,7 +200,7 @@ static void list_words(struct machine_backup *backup, uint64_t *words[WORDS])
     memcpy(words, all, sizeof all);
 }
 
-/* Appends nothing if there is no row. */
+/* Appends nothing while the backup's state is empty. */
 static void row_encode(struct machine_backup backup, struct buf *row)
 {
     uint64_t *words[WORDS];

@@ -1,5 +1,5 @@
-/* REFILL and REFILL_LITE: the messages of a restored topic take the offsets and store times that
- * they had. */
+/* Applies REFILL and REFILL_LITE, which give the messages of a restored topic their original
+ * offsets and store times. */
 #include "broker/features/backup/state/backup_life.h"
 #include "broker/features/backup/state/backup_state.h"
 #include "broker/features/lite/state/lite_life.h"
@@ -39,7 +39,7 @@ static void begin_at(struct machine *machine, struct queue *queue, int64_t offse
     }
 }
 
-/* Appends the first message of `rest`. */
+/* Appends the first message of `rest` to the queue, and returns its index entry. */
 static struct index_entry append(struct machine *machine, const struct operation *operation,
                                  struct queue *queue, struct slice rest)
 {
@@ -57,7 +57,8 @@ static struct index_entry append(struct machine *machine, const struct operation
         .size = (uint32_t)size,
         .crc = stored_message_crc(slice_of(rest.data, size)),
         .tags_hash = terms.tags_hash,
-        // A time ahead of the log's would hide later messages from a search by time.
+        // Cap the store time at the log's time, because a time ahead of it would hide later
+        // messages from a search by time.
         .store_time_ms = stored_ms < machine->meta.clock_ms ? stored_ms : machine->meta.clock_ms,
     };
     queue_append(machine, queue, &entry);
@@ -101,12 +102,13 @@ void apply_refill(struct machine *machine, const struct operation *operation,
 
 struct lite_record {
     uint64_t lite_offset;
-    struct lite_place place; /* Unless that is REFILL_NOT_LITE. */
+    /* The message's lite topic. Not valid if lite_offset is REFILL_NOT_LITE. */
+    struct lite_place place;
     struct message message;
     struct slice bytes;
 };
 
-/* False at the end, and at a record that is not valid. */
+/* Takes the next record from *rest. Returns false at the end, and at an invalid record. */
 static bool take_record(struct slice topic, struct slice *rest, struct lite_record *record)
 {
     size_t size;
@@ -140,12 +142,14 @@ void refill_lite_foresee(const struct machine *machine, const struct operation *
          i++) {
         if (record.lite_offset != REFILL_NOT_LITE) {
             enum status status = lite_queue_read(machine, record.place, &queue);
-            (void)status; // The scope has noted a miss.
+            // The read only serves to have a row that is not cached loaded before apply.
+            (void)status;
         }
     }
 }
 
-/* A rejected operation changes nothing, so the queues' ends are first advanced on paper. */
+/* Validates all records against copies of the queues' end offsets first, because a rejected
+ * operation must change nothing. */
 static enum status check_records(const struct topic *topic,
                                  const struct operation_refill_lite *refill)
 {

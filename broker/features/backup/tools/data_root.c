@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Takes the mark's place in one step, so that no crash leaves a mark that names only some groups.
- */
+/* RESTORING_MARK is renamed to this before it is deleted, so that no crash leaves a mark that names
+ * only some groups. */
 #define FINISHED_MARK "restored.tmp"
 
 static const char *path_of(const struct data_root *root, const char *folder, const char *name,
@@ -36,7 +36,8 @@ static bool is_harmless(const char *name)
            slice_starts_with(slice_text(name), RESTORED_FROM_FILE);
 }
 
-/* Checks that all in it is ours, and deletes that if `clear` is set. */
+/* Checks that the data directory holds only groups of an interrupted restore, and deletes those if
+ * `clear` is set. */
 static enum cli_exit visit(struct data_root *root, bool clear)
 {
     char path[GROUP_PATH_SIZE];
@@ -76,7 +77,8 @@ enum cli_exit data_root_open(struct data_root *root, struct cli *cli, const char
                         "that user",
                         path, (unsigned)facts.st_uid);
     }
-    // Before the lock too, whose file would be a change.
+    // Check once before taking the lock, so that no lock file is created in a directory that is
+    // rejected.
     enum cli_exit code = visit(root, false);
     if (code != CLI_OK) {
         return code;

@@ -6,21 +6,23 @@
 #include "common/net/tls_config.h"
 #include "raft-glue/net/fetch_client.h"
 
-/* By then a member that has lost its majority knows no leader. */
+/* How many election timeouts to wait before asking the members again. By then, a member that has
+ * lost its majority no longer reports a leader. */
 enum { DOUBT_ELECTIONS = 3 };
 
 struct survey {
     const struct settings *settings;
-    uint64_t term;  /* In which the restored groups begin, */
-    uint64_t epoch; /* and its epoch. */
+    uint64_t term;  /* The term in which the restored groups begin. */
+    uint64_t epoch; /* The epoch in which the restored groups begin. */
     struct fetch_client client;
-    struct node_set silent; /* Each question to these would wait for its timeout. */
-    bool begun;             /* A member has been restored to that epoch already. */
+    /* The nodes whose probe timed out. They are skipped, to avoid waiting again. */
+    struct node_set silent;
+    bool begun; /* Some member already has data of the restore's epoch or a later one. */
 };
 
 struct tally {
-    size_t running; /* Members whose data the restore supersedes, */
-    bool led;       /* and one of them knows a leader. */
+    size_t running; /* How many running members have data that the restore would replace. */
+    bool led;       /* A member with data from before the restore knows a leader. */
     bool elected;   /* A restored member has seen an election. */
 };
 
@@ -55,7 +57,9 @@ static struct tally ask_members(struct survey *survey, const struct group_settin
     return tally;
 }
 
-/* Replicas may have moved since the configuration was written, so fewer can have a leader too. */
+/* Returns whether the group still serves with its old data: most configured members run, or one of
+ * them keeps reporting a leader. The second test matters if replicas have moved since the
+ * configuration was written. */
 static bool serves(struct survey *survey, const struct group_settings *group, bool *late)
 {
     struct tally tally = ask_members(survey, group);
@@ -67,7 +71,8 @@ static bool serves(struct survey *survey, const struct group_settings *group, bo
             ask_members(survey, group).led);
 }
 
-/* The first restored group that serves on its configured members; or NULL. */
+/* Returns the name of the first group to restore that still serves on its configured members, or
+ * NULL. */
 static const char *find_configured(struct backup_source *source, struct survey *survey,
                                    struct restore_plan *plan, const struct replica_plan *replicas)
 {
@@ -122,7 +127,8 @@ enum cli_exit live_group_check(struct backup_source *source, struct restore_plan
                         spent);
     }
     enum routed_group found = name == NULL ? ROUTED_NONE : ROUTED_SERVES;
-    // The metadata group has no route, so any group of its cluster stands for it.
+    // The metadata group has no route, so if it is restored, any serving broker group of its
+    // cluster counts instead.
     bool all = restore_plan_find(plan, METADATA_GROUP) != NULL;
     for (size_t i = 0; found == ROUTED_NONE && !survey.begun && i < settings->group_count; i++) {
         name = settings->groups[i].name.text;
@@ -133,7 +139,7 @@ enum cli_exit live_group_check(struct backup_source *source, struct restore_plan
     if (found == ROUTED_NONE) {
         return CLI_OK;
     }
-    // A rehearsal comes before the old nodes are stopped.
+    // A dry run only warns, because operators make it before they stop the old nodes.
     bool warns = source->cli->dry_run || source->options->accept_loss;
     return cli_fail(source->cli, warns ? CLI_OK : CLI_FAILED,
                     "%s still serves on other nodes, and this restore %s. To replace a lost disk, "

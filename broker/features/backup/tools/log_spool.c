@@ -77,7 +77,7 @@ enum status log_spool_read(struct log_spool *spool, uint64_t position, size_t si
          position - objects[i].position < LOG_OBJECT_MAX;) {
         enum status status = spool->sizes[i] == 0 ? fetch(spool, i) : STATUS_OK;
         if (status == STATUS_CORRUPT || status == STATUS_NOT_FOUND) {
-            lost = status; // An earlier object may overlap it.
+            lost = status; // Go on, because an earlier object may hold the same bytes.
         } else if (status != STATUS_OK) {
             return status;
         } else if (position + size <= objects[i].position + spool->sizes[i]) {

@@ -9,10 +9,12 @@
 struct resumption {
     struct topic_part *part;
     struct queue_start *start;
-    int64_t copy_offset; /* Of the next message in the new queue; -1: before the first. */
+    /* The offset that the next message gets in the new queue; -1: before the first message. */
+    int64_t copy_offset;
 };
 
-/* The new queue begins with the first message's offset, and has no gaps. */
+/* Skips the messages of `source` that the new queue already has. That queue begins at the first
+ * message's original offset, and has no gaps. */
 static bool skip_copied(void *context, const struct history_source *source)
 {
     struct resumption *resumption = context;
@@ -37,8 +39,8 @@ enum status refill_plan_resume(struct topic_part *part, const struct queue *queu
 
 struct planned_read {
     uint64_t rank;
-    uint64_t pack_id; /* 0: an object of the log, */
-    size_t ordinal;   /* namely this one. */
+    uint64_t pack_id; /* The history pack to read; 0: read an object of the log instead. */
+    size_t ordinal;   /* If pack_id is 0, the index of the object in the archived log. */
     struct pack_range block;
 };
 
@@ -61,7 +63,7 @@ static bool note_source(void *context, const struct history_source *source)
         read.block = source->run->block;
         planning->lost_id = pack_survey_lacks(&planning->survey, read.pack_id) ? read.pack_id : 0;
     } else if (planning->spool == NULL) {
-        return false; // No history follows.
+        return false; // Stop at the first message in the log, since no history pack follows it.
     } else {
         read.ordinal = log_spool_foresee(planning->spool, source->source);
         read.rank = planning->in_log_order ? source->source : read.rank;

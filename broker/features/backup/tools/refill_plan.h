@@ -1,5 +1,6 @@
-/* Where the copy of a topic's part goes on, and what it will read. Errors are explained in the
- * log's call, unless they are the store's. */
+/* Plans the restore of one broker group's part of a topic: where an interrupted run resumes, and
+ * which objects it will read. Errors are explained in the archived log's call->error, except those
+ * of the store. */
 #ifndef BROKER_FEATURES_BACKUP_TOOLS_REFILL_PLAN_H
 #define BROKER_FEATURES_BACKUP_TOOLS_REFILL_PLAN_H
 
@@ -7,17 +8,20 @@
 #include "broker/features/backup/tools/topic_refill.h"
 
 struct queue_start {
-    int64_t copied_end; /* The new queue's end; 0: it has had no message. */
-    int64_t offset;     /* In the original: of the first message that the new one lacks. */
+    int64_t copied_end; /* The end offset of the new queue; 0: it has had no message. */
+    /* The offset in the original queue of the first message that the new queue lacks. */
+    int64_t offset;
 };
 
-/* Sets `offset` by `copied_end`, and counts the messages that were copied in the part. */
+/* Derives start->offset from start->copied_end, and adds the messages that were already copied to
+ * the counters of `part`. */
 WARN_UNUSED enum status refill_plan_resume(struct topic_part *part, const struct queue *queue,
                                            struct queue_start *start);
 
-/* Announces the reads for the part's first `count` queues, one queue after the other or in the
- * log's order. Without a spool it only looks for the packs that they need, and `starts` may be
- * NULL. Errors: STATUS_NOT_FOUND  the archive lacks one. */
+/* Announces the archive reads for the first `count` queues of `part`, so that they are fetched
+ * ahead, either queue by queue or in log order. If `spool` is NULL, it only checks that the archive
+ * has the packs that the queues need, and `starts` may be NULL. Errors: STATUS_NOT_FOUND if the
+ * archive lacks a pack. */
 WARN_UNUSED enum status refill_plan_reads(const struct topic_part *part,
                                           const struct queue_start *starts, int32_t count,
                                           bool in_log_order, struct log_spool *spool);

@@ -85,7 +85,8 @@ bool group_existed(const struct backup_source *source, const struct topology *to
     const struct topology_group *group =
         topology_group_named(topology, name_slice(&signature->place.group));
     if (group == NULL || group->state == GROUP_STARTING) {
-        // The record's own backup may end before the group began to serve.
+        // The metadata group's backup may end before this group began to serve, so go by when the
+        // group's own backup began.
         return topology->group_count == 0 || signature->began_ms <= source->time_ms;
     }
     return group->state != GROUP_RETIRED;
@@ -166,7 +167,7 @@ static enum cli_exit add_groups(struct backup_source *source, struct restore_pla
                : code;
 }
 
-/* Covers all that the members of a group must agree on. */
+/* Returns a checksum of everything that the members of a restored group must agree on. */
 static uint32_t fingerprint(const struct settings *settings, const struct restore_plan *plan)
 {
     struct buf facts = {0};
@@ -207,7 +208,8 @@ static enum cli_exit read_point(struct backup_source *source, struct restore_pla
     return CLI_OK;
 }
 
-/* Looks at the backups that earlier restores have begun, and raises *term to their highest. */
+/* Inspects the backups that began after the chosen ones, such as those of earlier restores. It
+ * raises *term to their highest term, and marks each group that has already run from this plan. */
 static enum cli_exit find_successors(struct backup_source *source, const struct signature *backups,
                                      size_t count, struct restore_plan *plan, uint64_t *term)
 {
@@ -234,8 +236,9 @@ static enum cli_exit find_successors(struct backup_source *source, const struct 
     return code;
 }
 
-/* Nameservers ignore a leader whose term is below one that they remember. A new
- * epoch exceeds the terms of the original, and of every earlier restore of it. */
+/* Fixes the plan's time, and chooses a term in a new epoch. That term exceeds those of the original
+ * and of every earlier restore, because nameservers ignore a leader whose term is below one that
+ * they remember. */
 static void choose_time_and_term(struct backup_source *source, struct restore_plan *plan,
                                  uint64_t known)
 {
@@ -243,14 +246,16 @@ static void choose_time_and_term(struct backup_source *source, struct restore_pl
     for (size_t i = 0; i < plan->count; i++) {
         const struct planned_group *group = &plan->groups[i];
         uint64_t term = group->log.objects[group->log.object_count - 1].term;
-        // Of the newest, rather than the point's: a shortfall must be found again.
+        // Take the time of the newest archived entry rather than the restore point's, so that each
+        // node finds a gap or a fork before that time again.
         uint64_t time_ms = inventory_newest_ms(&group->log.inventory);
         uint64_t began_ms = group->log.signature.began_ms;
         known = term > known ? term : known;
         newest_ms = time_ms > newest_ms ? time_ms : newest_ms;
         newest_ms = began_ms > newest_ms ? began_ms : newest_ms;
     }
-    // Two plans of one second must not write different entries in one term.
+    // The milliseconds are added, so that two plans made in one second do not write different
+    // entries in one term.
     uint64_t now_ms = clock_wall_ms(clock_system());
     plan->term = epoch_first_term(epoch_after(epoch_of(known), now_ms)) + now_ms % 1000;
     source->time_ms = source->time_ms == RESTORE_NEWEST ? newest_ms : source->time_ms;
@@ -266,7 +271,8 @@ enum cli_exit restore_plan_make(struct backup_source *source, struct restore_pla
                         "`nodes`, as `raftmq cluster init` writes them",
                         source->options->config);
     }
-    size_t count = source->count; // Before the choice.
+    // Keep a list of all backups, because source_choose() drops the unchosen ones.
+    size_t count = source->count;
     struct signature *backups = mem_zalloc((count + 1) * sizeof *backups);
     memcpy(backups, source->signatures, count * sizeof *backups);
     uint64_t known = 0;

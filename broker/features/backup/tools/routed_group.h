@@ -6,9 +6,11 @@
 #include "broker/features/backup/tools/source.h"
 
 enum routed_group {
-    ROUTED_NONE,   /* Also if no nameserver or leader responds. */
-    ROUTED_SERVES, /* With a majority, before `epoch`, and knows one of the configured members. */
-    ROUTED_DENIES, /* Its leader does not tell this user. */
+    ROUTED_NONE, /* No serving group was found, or no nameserver or leader responds. */
+    /* The group's leader has a majority, is in an epoch before `epoch`, and lists one of the
+     * configured members. */
+    ROUTED_SERVES,
+    ROUTED_DENIES, /* The group's leader denies its status to this user. */
 };
 
 enum routed_group routed_group_ask(const struct backup_source *source,

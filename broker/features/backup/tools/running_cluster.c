@@ -8,16 +8,20 @@
 
 enum {
     POLL_MS = 100,
-    FAILING_MS = 3000,  /* For a leader whose uploads fail, or that cannot be asked. */
-    STALLED_MS = 30000, /* Beyond the interval, for which release 0.3 waits. */
+    /* How long to wait for a leader whose uploads fail, or that does not respond. */
+    FAILING_MS = 3000,
+    /* How long to wait for progress beyond the upload interval, which a leader of release 0.3
+     * always lets pass. */
+    STALLED_MS = 30000,
 };
 
 struct progress {
-    uint64_t archived; /* Index. */
-    uint64_t moved_ms; /* Monotonic. */
+    uint64_t archived; /* The index of the last entry that the leader reported as archived. */
+    uint64_t moved_ms; /* The monotonic time at which the upload last advanced. */
 };
 
-/* The leader's status, or NULL. Release 0.3 knows no flush, and uploads in its own time. */
+/* Asks the leader to upload its log, and returns its status or NULL. A leader of release 0.3 does
+ * not know that request, so it is asked only for its status, and uploads at its usual interval. */
 static json_t *ask(struct backup_source *source, struct running_group *group)
 {
     static const int32_t codes[] = {REQUEST_RAFTMQ_BACKUP_FLUSH, REQUEST_RAFTMQ_STATUS};
@@ -49,15 +53,18 @@ static void read_id(const json_t *archive, const char *name, uint64_t *id)
     *id = backup_number_parse(json_member_word(archive, name), &read) ? read : *id;
 }
 
-/* Any moment since the command began will do, so a later one replaces it once that is archived. */
+/* Notes the time and the index that the leader reports, as the goal of the upload. Any moment since
+ * the command began will do, so a later report replaces the goal if its index is already
+ * archived. */
 static void note_statement(struct running_group *group, const json_t *status, uint64_t asked_ms)
 {
     const json_t *archive = json_object_get(status, "archive");
     uint64_t archived = (uint64_t)json_member_number(archive, "archivedIndex");
     struct statement now = {.time_ms = (uint64_t)json_member_number(archive, "currentTime"),
                             .index = (uint64_t)json_member_number(archive, "currentIndex")};
+    // A leader of release 0.3 reports no current time and index.
     if (json_object_get(archive, "checking") == NULL &&
-        json_is_true(json_object_get(status, "quorumFresh"))) { // Release 0.3.
+        json_is_true(json_object_get(status, "quorumFresh"))) {
         now.time_ms = asked_ms;
         now.index = json_member_number(archive, "lagBytes") == 0
                         ? archived
@@ -140,7 +147,8 @@ static const struct running_group *find_group(const struct running_cluster *runn
     return NULL;
 }
 
-/* Is this the group's backup, or one that the operator or the time has chosen instead? */
+/* Returns whether the chosen backups include the group's current one, or another that --from or
+ * --to has selected instead. */
 static bool has_backup(const struct backup_source *source, const struct running_group *group)
 {
     for (size_t i = 0; i < source->count; i++) {
@@ -168,7 +176,8 @@ enum cli_exit running_cluster_match(struct running_cluster *running, struct back
     }
     for (size_t i = 0; running->is_source && i < running->count && code == CLI_OK; i++) {
         const struct running_group *group = &running->groups[i];
-        // A group without a leader's word may be another broker that shares the nameservers.
+        // Ignore a group whose leader did not respond, which may be another broker that shares the
+        // nameservers.
         if (group->responded && !has_backup(source, group)) {
             code = cli_fail(source->cli, accepted ? CLI_OK : CLI_FAILED,
                             "%.*s: this archive lacks its backup, and so its part of the topic%s",
@@ -188,7 +197,8 @@ enum cli_exit running_cluster_check(const struct running_cluster *running,
         (group != NULL && group->responded && group->lineage != place->lineage)) {
         return CLI_OK;
     }
-    if (group == NULL) { // It has left the cluster, and nothing follows its last entry.
+    // The group has left the cluster, so its backup counts as complete for all time.
+    if (group == NULL) {
         log->statement.time_ms = INT64_MAX;
         return CLI_OK;
     }

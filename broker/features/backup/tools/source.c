@@ -84,7 +84,8 @@ static enum cli_exit read_options(struct backup_source *source)
     return code;
 }
 
-/* The file names the cluster that the archive belongs to, unless the operator has named one. */
+/* Switches to the nameservers in the configuration file, whose cluster the archive belongs to,
+ * unless the operator has named others. */
 static enum cli_exit follow_nameservers(struct backup_source *source)
 {
     struct cli *cli = source->cli;
@@ -200,7 +201,8 @@ enum cli_exit source_list(struct backup_source *source)
     return source_fail(source, "cannot list the archive", status);
 }
 
-/* One that fails is opened again when it is needed, and reported then. */
+/* Opens one backup ahead of time. A backup that fails here is opened again when it is needed, and
+ * the error is reported then. */
 static void open_log(struct backup_source *source, size_t number, struct object_call *call,
                      void *context)
 {

@@ -1,3 +1,5 @@
+/* Chooses the backups that a command reads. An archive may hold several clusters, and several
+ * backups of one group, so the list is narrowed by --from, by the configuration and by the time. */
 #include "broker/features/backup/tools/source.h"
 #include "common/base/config_syntax.h"
 
@@ -5,7 +7,8 @@
 
 typedef bool keep_cb(const struct backup_source *source, const struct signature *signature);
 
-/* Every verdict sees the whole list. */
+/* Keeps only the backups for which keep() returns true. None is removed until all are judged, so
+ * every call sees the whole list. */
 static void keep_if(struct backup_source *source, keep_cb *keep)
 {
     bool *kept = mem_zalloc(source->count + 1);
@@ -37,7 +40,8 @@ static bool same_group(const struct signature *a, const struct signature *b)
     return strcmp(a->place.group.text, b->place.group.text) == 0;
 }
 
-/* Naming a backup names its cluster, and rules out the other backups of its group. */
+/* Returns whether --from selects this backup. Naming one backup selects its whole cluster, except
+ * for the other backups of the same group. */
 static bool fits_from(const struct backup_source *source, const struct signature *signature)
 {
     bool fits = is_named(source, signature->cluster_id);
@@ -68,7 +72,8 @@ static bool is_configured(const struct backup_source *source, const struct signa
     return found;
 }
 
-/* Groups that are configured separately share a cluster name, but not a record. */
+/* Returns whether the backup's cluster has a configured group, or no backup's cluster has one. This
+ * separates groups that are configured apart, which share a cluster name but not a cluster id. */
 static bool shares_a_group(const struct backup_source *source, const struct signature *signature)
 {
     bool any = false;
@@ -82,7 +87,8 @@ static bool shares_a_group(const struct backup_source *source, const struct sign
     return !any;
 }
 
-/* A cluster's first backup of a group stays, so that its own limits explain a time too early. */
+/* Returns whether the backup had begun at the requested time. A group's first backup is always
+ * kept, so that the error for too early a time can say how far it reaches back. */
 static bool had_begun(const struct backup_source *source, const struct signature *signature)
 {
     bool successor = false;
@@ -169,8 +175,9 @@ static int compare_groups(const void *a, const void *b)
                   ((const struct signature *)b)->place.group.text);
 }
 
-/* A host that was left out of a restore may have filed its group's backup under the old cluster. An
- * operator says so by naming it beside the new cluster, which lacks that group. */
+/* Assigns a backup to the restored cluster if it is filed under the old one, which a host that was
+ * left out of the restore can cause. The operator asks for this by giving --from both the backup
+ * and the restored cluster, which lacks that group. */
 static void refile(const struct backup_source *source, struct signature *stray)
 {
     uint64_t heir_id = 0;

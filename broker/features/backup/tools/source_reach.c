@@ -1,4 +1,4 @@
-/* Does a backup reach the time that a command asks for? */
+/* Decides whether a backup is complete up to the time that a command asks for. */
 #include "broker/features/backup/io/restore/restored_state.h"
 #include "broker/features/backup/tools/restore_plan.h"
 #include "common/base/clock.h"
@@ -7,7 +7,8 @@
 
 enum { POLL_MS = 250, UPLOAD_MS = 2000 };
 
-/* A group that stated something lately is running, and will state again within its period. */
+/* Returns whether a statement that covers time_ms is worth waiting for. A group whose last
+ * statement is recent is running, and will write another within its period. */
 static bool will_reach(const struct statement *statement, uint64_t time_ms)
 {
     uint64_t now_ms = clock_wall_ms(clock_system());
@@ -20,7 +21,8 @@ static void await_statement(struct backup_source *source, size_t number, struct 
                             void *context)
 {
     const struct signature *signature = &source->signatures[number];
-    // A running cluster was asked instead, or a plan has waited already.
+    // Do not wait if the running cluster's leaders were asked directly, or if the plan behind
+    // --point has waited already.
     bool waits = source->time_ms != RESTORE_NEWEST && !source->flushed &&
                  source->options->point == NULL &&
                  source_wants(source, signature->place.group.text);
@@ -43,7 +45,7 @@ void source_await_statements(struct backup_source *source)
     free(times_ms);
 }
 
-/* By the newest archived state of the cluster record. */
+/* Returns whether the newest archived state of the cluster record lists the group as retired. */
 static bool was_retired(const struct backup_source *source, const struct name *name)
 {
     struct topology *topology = topology_copy(NULL);
@@ -68,8 +70,9 @@ static bool was_retired(const struct backup_source *source, const struct name *n
     return retired;
 }
 
-/* At the newest point, a backup that ends long before those of the other groups has missed what its
- * group did meanwhile. One that --from names may have been left on purpose. */
+/* Returns whether a restore to the newest point would use a backup that ends long before those of
+ * the other groups, and so lacks later changes. A backup that --from names is exempt, since its
+ * group may have left it on purpose. */
 static bool ends_early(const struct backup_source *source, const struct archived_log *log)
 {
     uint64_t period_ms = log->statement.period_ms != 0 ? log->statement.period_ms
@@ -108,7 +111,8 @@ enum status source_reach(struct backup_source *source, const struct archived_log
     if (point->shortfall == SHORTFALL_NONE && ends_early(source, log)) {
         point->shortfall = SHORTFALL_END;
     }
-    // The time in --point is no wish: its checksum names the very entries that the plan accepted.
+    // An early end is no fault for a retired group. Nor is it with --point, whose checksum names
+    // the very entries that the plan accepted.
     if (point->shortfall == SHORTFALL_END &&
         (source->options->point != NULL || was_retired(source, &signature->place.group))) {
         point->shortfall = SHORTFALL_NONE;

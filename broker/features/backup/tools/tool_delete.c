@@ -1,10 +1,11 @@
-/* raftmq backup delete. */
+/* Implements `raftmq backup delete`, which first checks that no running cluster or later backup
+ * needs the objects. */
 #include "broker/features/backup/io/restore/restored_state.h"
 #include "broker/features/backup/tools/source.h"
 #include "broker/features/tiering/state/packs.h"
 #include "common/base/clock.h"
 
-/* A backup that was written within so many intervals counts as alive. */
+/* A backup that was written within this many upload intervals counts as still in use. */
 enum { ALIVE_INTERVALS = 3 };
 
 static bool is_doomed(const struct backup_source *source, uint64_t lineage)
@@ -37,7 +38,8 @@ static size_t count_borrowed(const struct backup_source *source, const struct ma
     return borrowed;
 }
 
-/* A restored group reads history from its ancestors until it has copied that. */
+/* Rejects the deletion if the later backup `other` still needs history packs from the backups to
+ * delete. A restored group reads packs from its earlier backups until it has copied them. */
 static enum cli_exit check_descendant(struct backup_source *source, const struct signature *other)
 {
     struct archived_log log;
@@ -65,7 +67,8 @@ static enum cli_exit check_descendant(struct backup_source *source, const struct
     return code;
 }
 
-/* The archive alone cannot tell an idle group from one that is gone. */
+/* Asks the running cluster whether it uses the backups to delete, because the archive alone cannot
+ * tell an idle group from one that is gone. */
 static enum cli_exit check_not_running(struct backup_source *source)
 {
     json_t *running;
@@ -98,7 +101,8 @@ static bool cluster_has_group(const struct backup_source *source, size_t all, ui
     return found;
 }
 
-/* A host that was left out of a restore may be the first to sign, with its old id. */
+/* Rejects the deletion if one of the backups may really belong to the restored cluster of `heir`. A
+ * host that was left out of the restore may have begun that backup under the old cluster id. */
 static enum cli_exit check_misfiled(struct backup_source *source, size_t all,
                                     const struct signature *heir)
 {

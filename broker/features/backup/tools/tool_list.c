@@ -1,4 +1,4 @@
-/* raftmq backup list. */
+/* Implements `raftmq backup list`. */
 #include "broker/features/backup/tools/source.h"
 
 static const struct column columns[] = {

@@ -1,8 +1,10 @@
-/* raftmq backup rekey. A quiet group and a topic without expiry keep their objects for good, so
- * waiting never frees an old key.
+/* Implements `raftmq backup rekey`, which encrypts a backup's objects again with the current key.
+ * An idle group and a topic without expiry keep their objects forever, so waiting alone never frees
+ * an old key.
  *
- * An object's plain bytes stay the same, so readers notice nothing. One that its leader deletes at
- * that moment comes back as an orphan, which that leader or the next one deletes again. */
+ * An object's plain bytes stay the same, so readers notice nothing. An object that the leader
+ * deletes at the same moment comes back unreferenced, and that leader or the next one deletes it
+ * again. */
 #include "broker/features/backup/tools/source.h"
 #include "common/archive/archive_keys.h"
 
@@ -19,7 +21,8 @@ struct rekeying {
     json_int_t unreadable;
 };
 
-/* A node that encrypts with another key would undo the work, or could not read it. */
+/* Checks that all running replicas encrypt with the same key as this command. A node with another
+ * key would undo the work, or could not read the result. */
 static enum cli_exit check_running(struct backup_source *source)
 {
     json_t *running;

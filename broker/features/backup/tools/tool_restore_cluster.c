@@ -1,4 +1,5 @@
-/* raftmq restore cluster: shows a plan, or fills this node's data directory by one. */
+/* Implements `raftmq restore cluster`, which shows a plan, or fills this node's data directory
+ * according to a plan. */
 #include "admin/format/fork_notice.h"
 #include "broker/features/backup/io/restore/restored_replica.h"
 #include "broker/features/backup/tools/data_root.h"
@@ -30,7 +31,8 @@ static json_t *row_of(const struct planned_group *group)
                      (json_int_t)group->point.index, "pointTime", (json_int_t)group->point.time_ms);
 }
 
-/* Quotes what a shell would not take as one word. */
+/* Appends an option to a command line, and quotes a value that a shell would not take as one
+ * word. */
 static void put_option(struct buf *command, const char *name, const char *value)
 {
     static const char plain[] =
@@ -59,7 +61,8 @@ static void print_plan(struct backup_source *source, const struct restore_plan *
                             json_integer((json_int_t)plan->groups[i].complete_ms));
         json_array_append_new(rows, row);
     }
-    // The first nodes may be running before the last is restored, and have begun backups too.
+    // The printed command names the cluster with --from, because the first restored nodes may run
+    // and begin their own backups before the last node is restored.
     uint64_t cluster_id = source->signatures[0].cluster_id;
     buf_put_text(&from, options->from != NULL ? options->from : id_text(cluster_id).text);
     buf_put_text(&command, "raftmq restore cluster");
@@ -101,7 +104,8 @@ static void warn_of_retention(struct cli *cli, const char *group,
     }
 }
 
-/* What the group will do by itself, while the operator can still prevent it. */
+/* Warns of what the restored group will do by itself once it starts, while the operator can still
+ * prevent it. */
 static void warn_of_start(struct cli *cli, const struct replica_restore *restore)
 {
     const char *name = restore->group->name.text;
@@ -169,7 +173,8 @@ static enum cli_exit restore_node(struct backup_source *source, const struct res
     enum cli_exit code = data_root_open(&root, source->cli, source->settings.store_path.text);
     bool begun = code == CLI_OK;
     struct buf groups = {0};
-    // Groups without a record may have peers in other configurations.
+    // Without a cluster record, the list of groups stays empty, because a group may have peers that
+    // other configurations define.
     for (size_t i = 0; source->signatures[0].cluster_id != 0 && i < source->settings.listed_count;
          i++) {
         buf_printf(&groups, "%s;", source->settings.listed[i].name.text);

@@ -1,4 +1,5 @@
-/* raftmq restore topic: finds each broker group's part of the topic, and then copies them all. */
+/* Implements `raftmq restore topic`: it finds each broker group's part of the topic in the backups,
+ * and then copies all parts into a new topic of a running cluster. */
 #include "admin/cluster/topic_places.h"
 #include "broker/features/backup/tools/running_cluster.h"
 #include "broker/features/backup/tools/topic_refill.h"
@@ -16,12 +17,13 @@ static const struct column columns[] = {
     {"UNDECIDED", "undecided"}, {"DELAYED", "delayed"},
 };
 
-enum { DELETION_MS = 60 * 1000 }; /* Within which a deletion reaches all running groups. */
+/* A topic's deletion reaches all running groups within this time. */
+enum { DELETION_MS = 60 * 1000 };
 
 struct topic_restore {
     struct backup_source *source;
     struct slice name;
-    struct topic_places places; /* Of the new topic. */
+    struct topic_places places; /* The new topic's state on each running broker group. */
     struct running_cluster running;
     struct topic_part *parts;
     size_t count;
@@ -47,10 +49,11 @@ struct deletion_search {
     struct restored_state *state;
     struct slice name;
     uint64_t until_ms;
-    uint64_t index; /* Of the last entry that removed the topic. */
+    uint64_t index; /* The index of the last entry that deleted the topic; 0: none. */
 };
 
-/* STATUS_PENDING ends the walk. */
+/* Applies an entry, and notes whether it deleted the topic. Returns STATUS_PENDING to end the walk
+ * once the log's time is past until_ms. */
 static enum status on_entry(void *context, const struct log_frame *frame, struct slice payload)
 {
     struct deletion_search *search = context;
@@ -68,8 +71,9 @@ static enum status on_entry(void *context, const struct log_frame *frame, struct
                                                                                : status;
 }
 
-/* The tombstone tells only about when: the deletion reaches a group by several ways. *index is 0 if
- * the backup begins later. Replaces the part's state. */
+/* Finds the entry that deleted the topic by replaying the log around deleted_ms. That time is only
+ * approximate, because a deletion reaches a group in several ways. *index is 0 if the backup begins
+ * after the deletion. Replaces part->state. */
 static enum status find_deletion(struct topic_restore *restore, struct topic_part *part,
                                  uint64_t deleted_ms, uint64_t *index)
 {
@@ -88,8 +92,9 @@ static enum status find_deletion(struct topic_restore *restore, struct topic_par
     return status == STATUS_PENDING || status == STATUS_STALE ? STATUS_OK : status;
 }
 
-/* Did the topic leave only this group? Otherwise the other groups' deletions are not archived yet.
- */
+/* Returns whether another group still had the topic well after deleted_ms, so that it was removed
+ * from only some groups. Shortly after that time, the other groups' deletions may just not be
+ * archived yet. */
 static bool lives_on(const struct topic_restore *restore, uint64_t deleted_ms)
 {
     bool found = false;
@@ -125,7 +130,7 @@ static enum cli_exit go_before_deletion(struct topic_restore *restore, struct to
     return source_fail(restore->source, group, status);
 }
 
-/* Is the group's very first entry later than that time? */
+/* Returns whether the group's very first entry is later than time_ms. */
 static bool began_later(const struct archived_log *log, uint64_t time_ms)
 {
     struct restore_point point;
@@ -140,7 +145,8 @@ static const struct topic_place *place_of(const struct topic_restore *restore, c
     return topic_places_find(&restore->places, into != NULL ? into : group);
 }
 
-/* The entry from whose state an interrupted restore was copying this part, or 0. */
+/* Returns the index of the entry from whose state an interrupted restore was copying this part of
+ * the topic, or 0. */
 static uint64_t index_begun(const struct topic_restore *restore, const struct topic_part *part)
 {
     const struct backup_place *backup = &part->log.signature.place;
@@ -151,7 +157,8 @@ static uint64_t index_begun(const struct topic_restore *restore, const struct to
                                     backup->lineage, restore->name);
 }
 
-/* Another state could have other messages at the offsets that are copied already. */
+/* Reopens the very state from which an interrupted restore was copying. Another state could have
+ * other messages at the offsets that are already copied. */
 static enum cli_exit resume_part(struct topic_restore *restore, struct topic_part *part,
                                  uint64_t index)
 {
@@ -256,7 +263,8 @@ static bool is_resumed(const struct topic_restore *restore, const struct topic_p
     return found;
 }
 
-/* Before the parts are found, any interrupted restore may be this one. */
+/* Rejects the new topic's name if that topic exists, unless this command resumes its restore. Until
+ * the backups have been read, any interrupted restore passes. */
 static enum cli_exit check_new(struct topic_restore *restore)
 {
     const struct archive_tool_options *options = restore->source->options;
@@ -386,8 +394,9 @@ static enum cli_exit take_step(struct backup_source *source, struct topic_part *
     }
 }
 
-/* All parts take each step before any takes the next. So they are bound to their states from the
- * start, clients see none before all are complete, and the marks outlast every other step. */
+/* Takes each step on all broker groups before it takes the next. So every part is bound to its
+ * restore point from the start, clients see no part before all are complete, and the attribute that
+ * allows resuming is removed last. */
 static enum cli_exit copy_parts(struct topic_restore *restore)
 {
     struct backup_source *source = restore->source;
@@ -416,7 +425,8 @@ static enum cli_exit copy_parts(struct topic_restore *restore)
     return CLI_OK;
 }
 
-/* It counts offsets, so the gaps that a full disk has left count too. */
+/* Reports a dry run. It counts messages by their offsets, so the gaps that a full disk has left
+ * count too. */
 static enum cli_exit preview_parts(struct topic_restore *restore)
 {
     for (size_t i = 0; i < restore->count; i++) {
@@ -470,7 +480,8 @@ enum cli_exit tool_restore_topic(struct cli *cli, const struct archive_tool_opti
         const struct topic_part *part = &restore.parts[i];
         code = part->topic == NULL ? CLI_OK : topic_part_check(restore.source, part);
     }
-    code = code == CLI_OK ? check_new(&restore) : code; // Finding may have taken long.
+    // Check the new topic's name again, since reading the backups may have taken long.
+    code = code == CLI_OK ? check_new(&restore) : code;
     if (code == CLI_OK) {
         code = cli->dry_run ? preview_parts(&restore) : copy_parts(&restore);
     }

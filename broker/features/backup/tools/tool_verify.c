@@ -1,4 +1,4 @@
-/* raftmq backup verify: reads every object, and builds each group's state. */
+/* Implements `raftmq backup verify`, which reads every object and builds each group's state. */
 #include "broker/features/backup/io/restore/restored_state.h"
 #include "broker/features/backup/tools/restore_plan.h"
 #include "broker/features/tiering/requests/history_walk.h"
@@ -26,15 +26,17 @@ static const struct column columns[] = {
 struct verification {
     struct backup_source *source;
     struct archived_log log;
-    struct topology *topology; /* Filled by the trial of the metadata group. */
-    uint64_t opened_ms;        /* Wall clock. */
+    /* The cluster's topology, which the trial restore of the metadata group fills in. */
+    struct topology *topology;
+    uint64_t opened_ms; /* The wall-clock time at which the backup was opened. */
     uint64_t objects;
     uint64_t fault_count;
     json_t *faults;
     json_t *row;
 };
 
-/* Counts a fault of the backup, and returns any other error. */
+/* If `status` means a fault of the backup, this counts it and returns STATUS_OK. Any other status
+ * is returned as it is. */
 static enum status note(struct verification *verification, enum status status)
 {
     struct backup_source *source = verification->source;
@@ -51,7 +53,8 @@ static enum status note(struct verification *verification, enum status status)
     return STATUS_OK;
 }
 
-/* A running leader deletes what expires while it is being read. */
+/* Like note(), but ignores an object that is missing because it has expired. A running leader may
+ * delete such objects during the verification. */
 static enum status note_object(struct verification *verification, enum status status,
                                uint64_t index)
 {
@@ -97,7 +100,8 @@ static enum status read_checkpoints(struct verification *verification)
     enum status status = STATUS_OK;
     for (size_t i = 0; i < log->inventory.checkpoint_count && status == STATUS_OK; i++) {
         const struct checkpoint_object *name = &log->inventory.checkpoints[i].name;
-        if (name->parts != 0) { // Parts alone are an upload in progress, or an orphan.
+        // Skip parts without a checkpoint object, whose upload is in progress or was abandoned.
+        if (name->parts != 0) {
             status = note_object(verification, checkpoint_read(log, name, NULL), name->index);
             verification->objects += name->parts + 1;
         }
@@ -118,7 +122,8 @@ static enum status find_point(struct verification *verification, struct restore_
     return status;
 }
 
-/* The packs that the state needs. Those of another backup keep that one from being deleted. */
+/* Verifies the history packs that the state needs, and counts those that lie in another backup,
+ * which must then not be deleted. */
 static enum status read_history(struct verification *verification, const struct machine *machine)
 {
     const struct archived_log *log = &verification->log;
@@ -154,7 +159,8 @@ static bool is_metadata(const struct signature *signature)
     return strcmp(signature->place.group.text, METADATA_GROUP) == 0;
 }
 
-/* The archive alone cannot tell a cluster that has stopped from one whose uploads fail. */
+/* Warns if the backup ended long ago. That is no error, because the archive alone cannot tell a
+ * cluster that has stopped from one whose uploads fail. */
 static void warn_if_old(const struct verification *verification)
 {
     const struct archived_log *log = &verification->log;
@@ -209,7 +215,8 @@ static enum cli_exit verify_group(struct backup_source *source, const struct sig
                   "backup", id_text(signature->place.lineage).text, "faults", verification.faults);
     enum status status =
         archived_log_open(&verification.log, source->archive, &source->call, signature);
-    // The trial goes first, while its checkpoint is still the newest.
+    // Restore on trial first, while the chosen checkpoint is still the newest and so cannot have
+    // expired.
     status = status == STATUS_OK ? restore_on_trial(&verification) : status;
     status = status == STATUS_OK ? read_checkpoints(&verification) : status;
     status = status == STATUS_OK ? read_log(&verification) : status;
@@ -222,7 +229,7 @@ static enum cli_exit verify_group(struct backup_source *source, const struct sig
     return source_fail(source, signature->place.group.text, status);
 }
 
-/* Returns the number of faults: 1 if the group has no backup. */
+/* Reports a fault and returns 1 if the group has no backup; otherwise returns 0. */
 static uint64_t require_backup(struct backup_source *source, const struct name *group, json_t *rows)
 {
     static const char fault[] = "the archive has no readable backup of it";
@@ -240,8 +247,8 @@ static uint64_t require_backup(struct backup_source *source, const struct name *
     return 1;
 }
 
-/* The record tells which groups there must be. Without one, the configuration does, unless the
- * options ask for another cluster or time. */
+/* Counts the groups that lack a backup. The cluster record tells which groups must have one.
+ * Without a record the configuration does, unless the options ask for another cluster or time. */
 static uint64_t require_backups(struct backup_source *source, const struct topology *topology,
                                 json_t *rows)
 {
@@ -274,7 +281,7 @@ static enum cli_exit verify_groups(struct backup_source *source, json_t *rows,
     }
     for (size_t i = 0; code == CLI_OK && i < source->count; i++) {
         const struct signature *signature = &source->signatures[i];
-        // A retired group's topics can still be restored.
+        // Verify the backups of retired groups too, since their topics can still be restored.
         if (!is_metadata(signature) && (signature->began_ms <= source->time_ms ||
                                         group_existed(source, topology, signature))) {
             code = verify_group(source, signature, NULL, rows, fault_count);

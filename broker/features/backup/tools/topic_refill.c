@@ -1,3 +1,5 @@
+/* Reads a topic's messages from the archived log and packs, and sends them in batches to the target
+ * group's leader, which applies them as REFILL or REFILL_LITE. */
 #include "broker/features/backup/tools/topic_refill.h"
 
 #include "admin/cluster/topic_places.h"
@@ -27,9 +29,12 @@ struct refill {
     struct log_spool spool;
     struct history_walk walk;
     int32_t queue_count;
-    struct queue_start *starts; /* Their `copied_end` includes the batch. */
-    bool lite;                  /* The batch is for REFILL_LITE; otherwise it is of one queue, */
-    int32_t queue_id;           /* namely this one. */
+    /* The progress of each queue. copied_end includes the messages in the unsent batch. */
+    struct queue_start *starts;
+    /* The batch is for REFILL_LITE, which mixes queues. Otherwise it holds messages of one
+     * queue. */
+    bool lite;
+    int32_t queue_id; /* The queue that the batch belongs to, unless `lite` is set. */
     uint32_t count;
     struct buf batch;
     enum cli_exit code;
@@ -62,7 +67,8 @@ uint64_t restore_mark_index(struct slice mark, uint64_t lineage, struct slice to
                : 0;
 }
 
-/* A refill applies only at the queue's end, so it is repeated through elections and overload. */
+/* Sends a refill request, and retries it through elections and overload. That is safe, because a
+ * refill applies only at the queue's end. */
 static enum cli_exit send_patiently(struct refill *refill, const struct command *request)
 {
     struct backup_source *source = refill->source;
@@ -86,7 +92,8 @@ static enum cli_exit send_patiently(struct refill *refill, const struct command 
     if (object_canceled(&source->call)) {
         code = source_fail(source, source->options->as, STATUS_CANCELED);
     } else if (!done) {
-        code = ask_leader(source->cli, refill->part->target, request, &reply); // It says why not.
+        // Try once more with errors shown, so that the operator sees the reason.
+        code = ask_leader(source->cli, refill->part->target, request, &reply);
     }
     cli_reply_close(&reply);
     return code;
@@ -110,8 +117,8 @@ static enum status flush(struct refill *refill)
     return refill->code == CLI_OK ? STATUS_OK : STATUS_REFUSED;
 }
 
-/* A lite topic that has expired or was deleted has no entry for the message, and does not return.
- */
+/* Finds the message's offset in its lite topic. *offset is REFILL_NOT_LITE if there is none, as
+ * when the lite topic has expired or was deleted; such a lite topic is not restored. */
 static enum status find_lite_offset(const struct topic_part *part, const struct message *message,
                                     uint64_t position, uint64_t *offset)
 {
@@ -155,7 +162,8 @@ static enum status copy_message(struct refill *refill, struct history_cursor *cu
     message.queue_id = cursor->queue->id;
     message.queue_offset = start->copied_end == 0 ? cursor->offset : start->copied_end;
     message.store_host = (struct host){.port = IMPORTED_STORE_PORT};
-    // Unlike a mirrored one's, it rises.
+    // Use the index entry's time, which rises along the queue. A mirrored message's own store time
+    // may not.
     message.store_time_ms = (int64_t)cursor->entry.store_time_ms;
     enum status status = refill->lite ? find_lite_offset(refill->part, &message,
                                                          cursor->entry.position, &lite_offset)
@@ -178,7 +186,8 @@ static enum status copy_message(struct refill *refill, struct history_cursor *cu
     return history_cursor_next(&refill->walk, cursor);
 }
 
-/* Also a queue without messages goes on at its offset. */
+/* Copies the remaining messages of one queue. An empty queue gets an empty batch, so that it too
+ * continues at its original offset. */
 static enum status copy_queue(struct refill *refill, const struct queue *queue)
 {
     struct queue_start *start = &refill->starts[queue->id];
@@ -194,7 +203,8 @@ static enum status copy_queue(struct refill *refill, const struct queue *queue)
     return status == STATUS_OK && (empty || refill->count > 0) ? flush(refill) : status;
 }
 
-/* A lite topic's messages may lie in several queues, and keep their order only by the log's. */
+/* Copies the messages of all queues in log order. A lite topic's messages may lie in several
+ * queues, and only this order keeps their sequence. */
 static enum status copy_in_log_order(struct refill *refill)
 {
     size_t count = (size_t)refill->queue_count;
@@ -337,7 +347,8 @@ static struct topic_config config_of(const struct backup_source *source, const s
                                  .multi_tag = topic->multi_tag};
 }
 
-/* A topic that was being withdrawn from its group has no write queues, and perhaps none at all. */
+/* Returns how many queues the new topic gets, at least one. A topic that was being withdrawn from
+ * its group has no write queues, and perhaps no queues at all. */
 static int32_t queue_count_of(const struct topic *topic)
 {
     int32_t count = copied_queue_count(topic);
@@ -374,7 +385,9 @@ enum cli_exit topic_part_create(struct backup_source *source, struct topic_part 
                mark_of(part).text);
     struct cli quiet = cli_quiet(source->cli);
     part->marked = topic_write(&quiet, part->target, &config, buf_text(&changes)) == CLI_OK;
-    changes.size = own_size; // Below feature level 4 there is no mark, and so no resuming.
+    // Try again without ATTRIBUTE_RESTORE, which a group below feature level 4 rejects. The restore
+    // then cannot be resumed.
+    changes.size = own_size;
     enum cli_exit code = part->marked ? CLI_OK
                                       : topic_write(source->cli, part->target, &config,
                                                     own_size == 0 ? NULL : buf_text(&changes));

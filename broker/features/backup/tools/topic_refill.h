@@ -1,4 +1,4 @@
-/* Sends what a restored state holds of a topic to a running broker group. */
+/* Copies a topic from a restored state into a new topic on a running broker group. */
 #ifndef BROKER_FEATURES_BACKUP_TOOLS_TOPIC_REFILL_H
 #define BROKER_FEATURES_BACKUP_TOOLS_TOPIC_REFILL_H
 
@@ -11,27 +11,33 @@ struct topic_part {
     struct archived_log log;
     struct restore_point point;
     struct restored_state state;
-    const struct topic *topic; /* Of that state; NULL: the group did not have it. */
+    /* The topic in the restored state; NULL if the group did not have it. */
+    const struct topic *topic;
     const struct broker_data *target;
-    bool begun;          /* The target has the new topic, from a restore that was interrupted. */
-    bool published;      /* That one had opened it to clients. */
-    bool marked;         /* It has ATTRIBUTE_RESTORE. */
-    uint64_t messages;   /* That were sent. */
-    uint64_t renumbered; /* Of those: behind a gap in their queue, and so at a lower offset. */
+    /* The target group already has the new topic, from a restore that was interrupted. */
+    bool begun;
+    bool published;    /* The interrupted restore had already opened the new topic to clients. */
+    bool marked;       /* The new topic has ATTRIBUTE_RESTORE, so its restore can be resumed. */
+    uint64_t messages; /* How many messages have been copied. */
+    /* How many copied messages got a lower offset, because they followed a gap in their queue. */
+    uint64_t renumbered;
 };
 
-/* The value of ATTRIBUTE_RESTORE: BACKUP-ENTRY-TOPIC, the last being a checksum of its name.
- * RESTORE_FILLING follows until the topic is opened. */
+/* The value of the topic attribute ATTRIBUTE_RESTORE, which lets an interrupted restore resume. It
+ * is BACKUP-ENTRY-TOPIC, where TOPIC is a checksum of the original topic's name. RESTORE_FILLING
+ * follows until the new topic is opened to clients. */
 struct restore_mark {
     char text[48];
 };
 struct restore_mark restore_mark_of(uint64_t lineage, uint64_t index, struct slice topic);
-/* The entry, if the mark is of that backup and topic; otherwise 0. */
+/* Returns the entry index in an ATTRIBUTE_RESTORE value if that names this backup and topic;
+ * otherwise 0. */
 uint64_t restore_mark_index(struct slice mark, uint64_t lineage, struct slice topic);
 bool restore_mark_is_filling(struct slice mark);
 
-/* Check that the archive has the part's history. Then create the topic of --as closed to clients,
- * fill it, give it the original's settings, and remove its mark. Failures are reported. */
+/* The steps of restoring one group's part of a topic, in order: check that the archive has its
+ * history packs, create the topic that --as names closed to clients, fill it, give it the
+ * original's settings, and remove ATTRIBUTE_RESTORE. Failures are reported. */
 enum cli_exit topic_part_check(struct backup_source *source, const struct topic_part *part);
 enum cli_exit topic_part_create(struct backup_source *source, struct topic_part *part);
 enum cli_exit topic_part_refill(struct backup_source *source, struct topic_part *part);

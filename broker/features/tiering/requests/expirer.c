@@ -1,6 +1,7 @@
-/* Discards the messages that are older than their topic's retention, and sweeps away the runs that
- * have died. Neither reads a pack, so a run expires as a whole. A topic without history and without
- * a retention of its own is left to CUT. */
+/* Expires messages by topic. The leader proposes DISCARD for messages that are older than their
+ * topic's retention, and RUN_SWEEP for runs (pack.h) that have no message left. It reads no pack
+ * for this, so a run expires as a whole. A topic without history and without a retention of its own
+ * is left to CUT. */
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/features/tiering/tiering.h"
@@ -9,14 +10,16 @@
 
 enum {
     ROUND_MS = 1000,
-    /* A queue is discarded from once its oldest message is overdue by this part of the retention,
-     * so that a busy topic does not cost an operation every second. */
+    /* A queue's messages are discarded only once the oldest is overdue by its retention divided by
+     * this, so that a busy topic does not cost an operation every second. */
     SLACK_DIVISOR = 16,
     SLACK_MAX_MS = 60 * 1000,
-    RUNS_PER_QUEUE_MAX = 64, /* In one round. */
+    /* The most runs of packed messages that one round examines per queue. */
+    RUNS_PER_QUEUE_MAX = 64,
     PROPOSED_MAX = 256,
     SWEEP_STEPS_MAX = 256,
-    SWEEP_REST_FACTOR = 8, /* Times as long as the round took. */
+    /* The pause after a sweep for dead runs is this many times as long as the sweep took. */
+    SWEEP_REST_FACTOR = 8,
 };
 
 /* --- Messages ----------------------------------------------------------------------------- */
@@ -29,7 +32,9 @@ static bool may_expire(const struct broker *broker, const struct topic *topic)
             history_keeps(broker, topic, cut) || topic_has_history(topic));
 }
 
-/* Imported messages age from their import: the position from which on none of them is due. */
+/* Returns the log position from which the topic's messages must be kept because they were imported
+ * after cutoff_ms, or UINT64_MAX. Imported messages age from their import, and not from their store
+ * time. */
 static uint64_t foreign_bound(const struct machine *machine, const struct topic *topic,
                               uint64_t cutoff_ms)
 {
@@ -44,7 +49,8 @@ static uint64_t foreign_bound(const struct machine *machine, const struct topic 
     return at < end ? at : UINT64_MAX;
 }
 
-/* The first offset from *offset on, which the log has, that is not due. */
+/* Advances *offset, whose message is still in the log, to the first message that was stored after
+ * cutoff_ms or lies at or beyond the position `bound`. */
 static enum status local_front(struct machine *machine, const struct queue *queue,
                                uint64_t cutoff_ms, uint64_t bound, int64_t *offset)
 {
@@ -64,7 +70,8 @@ static enum status local_front(struct machine *machine, const struct queue *queu
     return status;
 }
 
-/* The queue's first offset that is not due, as far as it can be read. */
+/* Returns the queue's first offset that has not expired. If a read fails or a limit is reached, it
+ * returns the offset reached so far. */
 static int64_t front_of(struct machine *machine, const struct queue *queue, uint64_t cutoff_ms,
                         uint64_t bound)
 {
@@ -79,7 +86,8 @@ static int64_t front_of(struct machine *machine, const struct queue *queue, uint
         offset = pack_run_end(&run);
     }
     if (offset < queue->offset_next) {
-        (void)local_front(machine, queue, cutoff_ms, bound, &offset); // The scope has an error.
+        // The caller sees a failed read in machine_index_status().
+        (void)local_front(machine, queue, cutoff_ms, bound, &offset);
     }
     return offset;
 }
@@ -95,7 +103,8 @@ static void on_discarded(struct broker *broker, const struct waiter *waiter,
     }
 }
 
-/* False if it has missed in the store. */
+/* Proposes a DISCARD of the topic's expired messages. Returns false if it needed index entries that
+ * are not in memory, and must run again. */
 static bool expire_topic(struct broker *broker, const struct topic *topic)
 {
     struct machine *machine = broker->machine;
@@ -187,7 +196,8 @@ static void on_swept(struct broker *broker, const struct waiter *waiter,
     }
 }
 
-/* Dead runs are the first ones of their queues. */
+/* Collects the runs of packed messages that have all been deleted, and proposes a RUN_SWEEP. Such
+ * runs are the first ones of their queue, so it moves to the next queue at the first live run. */
 static bool attempt_sweep(struct broker *broker, void *context)
 {
     struct run_sweeper *sweeper = context;
@@ -264,7 +274,8 @@ void expirer_turn(struct broker *broker)
 {
     struct expirer *expirer = &broker->history->expirer;
     struct run_sweeper *sweeper = &broker->history->sweeper;
-    // Most topics have nothing due, and a loop iteration for each would cost more than they do.
+    // Check many topics per loop iteration. Most have nothing to expire, and an iteration for each
+    // would cost more than the check.
     for (uint32_t i = 0; i < PROPOSED_MAX && expirer->state == WORK_READY; i++) {
         expirer->state = WORK_WAITING;
         store_attempt(broker, attempt_expire, expirer, 0, 0);

@@ -1,4 +1,5 @@
-/* What the files of this folder share. Private to it. */
+/* The state and the functions that the parts of the history service share. Private to this
+ * folder. */
 #ifndef BROKER_FEATURES_TIERING_REQUESTS_HISTORY_PARTS_H
 #define BROKER_FEATURES_TIERING_REQUESTS_HISTORY_PARTS_H
 
@@ -8,10 +9,13 @@
 
 enum { REWRITE_SOURCES_MAX = 8 };
 
-/* A pack to write: of the log's messages, or of what is alive in other packs. */
+/* A request to write one pack, either from messages in the log or from the live messages of other
+ * packs. */
 struct pack_order {
     uint64_t class_ms;
-    uint64_t from; /* Positions. The order is void if `until` is 0 and it has no source. */
+    /* The range of log positions to pack. The order is empty if `until` is 0 and it has no source
+     * packs. */
+    uint64_t from;
     uint64_t until;
     uint32_t source_count;
     uint64_t sources[REWRITE_SOURCES_MAX];
@@ -19,14 +23,16 @@ struct pack_order {
 
 enum work_state {
     WORK_IDLE,
-    WORK_READY,   /* Its next step is due at the end of the loop iteration. */
-    WORK_WAITING, /* For a read, a thread or the log. */
+    WORK_READY,   /* The work's next step is due at the end of the loop iteration. */
+    WORK_WAITING, /* The work waits for a read, another thread or a proposed operation. */
 };
 
 struct expirer {
     enum work_state state;
-    uint64_t round_ms; /* Monotonic, as all times of this struct and the next two. */
-    struct buf topics; /* Ids that are left of this round. */
+    /* When the last expiry round began. All times in the expirer, the sweeper and the janitor are
+     * monotonic. */
+    uint64_t round_ms;
+    struct buf topics; /* The ids of the topics that this expiry round has yet to check. */
     uint32_t proposed;
 };
 
@@ -34,9 +40,10 @@ struct run_sweeper {
     enum work_state state;
     uint64_t began_ms;
     uint64_t next_ms;
-    uint64_t discards; /* Of the totals, when the last complete round began. */
-    uint64_t term;     /* The same. */
-    uint64_t topic_id; /* The cursor. */
+    uint64_t discards; /* The value of history_totals.discards when the last sweep began. */
+    uint64_t term;     /* The term in which the last sweep began; 0 if that sweep failed. */
+    /* topic_id, queue_id and `end` are the position at which the sweep continues. */
+    uint64_t topic_id;
     int32_t queue_id;
     int64_t end;
     struct buf dead;
@@ -45,32 +52,42 @@ struct run_sweeper {
 struct pack_janitor {
     struct archive_job job;
     struct broker *broker;
-    bool working; /* The job is under way, and owns `batch` and `batch_lineage`. */
+    bool working; /* An archive job is under way, and owns `batch` and `batch_lineage`. */
     uint64_t looked_ms;
-    uint64_t list_ms; /* When to look for orphans. */
+    /* When to list the archive next, to find pack objects that no state refers to. */
+    uint64_t list_ms;
     uint64_t list_period_ms;
     uint64_t term;
     uint32_t forgetting;
     uint64_t lineage;
-    struct buf doomed; /* Ids of objects of that lineage. */
+    /* The ids of the packs whose objects are to be deleted from the backup `lineage`. */
+    struct buf doomed;
     uint64_t batch_lineage;
     struct buf batch;
-    uint64_t rewrite_after; /* Packs up to this id are passed over: their rewrite has failed, */
-    uint64_t rewrite_ms;    /* until this time. */
+    /* After a failed rewrite, packs up to this id are skipped until the scan of all packs has
+     * ended. */
+    uint64_t rewrite_after;
+    uint64_t rewrite_ms; /* No pack is chosen for a rewrite before this time. */
 };
 
 struct history_service {
     struct history_demand demand;
     uint64_t unpacked;
     struct pack_order order;
-    struct pack_job *job;    /* NULL: none. */
-    uint64_t rest_ms;        /* No pack begins before. */
-    uint64_t paced_until_ms; /* A job that starts before this continues the pace of the last one, */
-    uint64_t paced_position; /* which ended at this position of the log. */
+    struct pack_job *job; /* The pack that is being written, or NULL. */
+    uint64_t rest_ms;     /* No new pack is begun before this monotonic time. */
+    /* A pack job that starts before this time continues the rate limit of the previous job. */
+    uint64_t paced_until_ms;
+    uint64_t paced_position; /* The end of the log when the previous pack job finished. */
     bool progress;
-    bool many_keys; /* The last pack had too many, or would have with a full load of messages. */
-    int64_t clock_lead_ms; /* Of the time that has passed over the monotonic clock, */
-    uint64_t steady_ms;    /* and since when it has not jumped. 0: it is not known. */
+    /* The last pack had too many message keys, or would have had if it were full, so the next one
+     * takes fewer messages. */
+    bool many_keys;
+    /* How far log_clock_passed_ms() was ahead of the monotonic clock at the last tick. */
+    int64_t clock_lead_ms;
+    /* The monotonic time since which the group's clock has not jumped forward; 0: that clock is not
+     * known. */
+    uint64_t steady_ms;
     struct expirer expirer;
     struct run_sweeper sweeper;
     struct pack_janitor janitor;
@@ -86,11 +103,14 @@ static inline uint64_t history_now_ms(const struct broker *broker)
 
 /* May this replica propose operations on history? */
 bool history_leads(const struct broker *broker);
-/* The lineage that new packs get, 0 for the store. False: the archive is not ready for them. */
+/* Sets *lineage to the id of the backup in which new packs are archived, or to 0 if the store keeps
+ * them. Returns false if the archive is not ready for packs yet. */
 bool history_place(const struct broker *broker, uint64_t *lineage);
-/* As in reserve_time.h: RESERVE_DEFAULT if the topic follows fileReservedTime. */
+/* Returns the topic's own retention (reserve_time.h), or RESERVE_DEFAULT if it follows
+ * fileReservedTime. */
 uint64_t topic_own_retention_ms(const struct broker *broker, const struct topic *topic);
-/* Must a message of the topic at this position have a pack before its segment goes? */
+/* Returns whether a message of the topic at this position must be copied to a pack before its log
+ * segment is deleted. */
 bool history_keeps(const struct broker *broker, const struct topic *topic, uint64_t position);
 void history_wake(struct broker *broker, enum work_state *state);
 WARN_UNUSED enum status history_propose(struct broker *broker, enum operation_type type,
@@ -99,13 +119,14 @@ WARN_UNUSED enum status history_propose(struct broker *broker, enum operation_ty
 
 /* --- packer.c, expirer.c, pack_janitor.c -------------------------------------------------- */
 
-/* Copies the order. No job is under way. */
+/* Starts a job that writes the ordered pack, and copies `order`. No other job may be under way. */
 void packer_start(struct broker *broker, const struct pack_order *order, uint64_t lineage);
 void packer_tick(struct broker *broker);
 void packer_turn(struct broker *broker);
 /* Accepts NULL. */
 void pack_job_free(struct pack_job *job);
-/* The size at which a pack for this place is closed. */
+/* Returns the size at which a pack is closed. Packs in the store (lineage 0) are smaller than those
+ * in the archive. */
 static inline uint32_t pack_target(uint64_t lineage)
 {
     return lineage == 0 ? PACK_SIZE_TARGET / 4 : PACK_SIZE_TARGET;
@@ -115,7 +136,8 @@ void expirer_tick(struct broker *broker);
 void expirer_turn(struct broker *broker);
 
 void janitor_tick(struct broker *broker);
-/* False if no pack is worth a rewrite now. */
+/* Chooses packs to rewrite, and fills in `order`. Returns false if no pack is worth a rewrite
+ * now. */
 bool janitor_choose(struct broker *broker, uint64_t lineage, struct pack_order *order);
 void janitor_on_rewritten(struct broker *broker, const struct pack_order *order, bool done);
 

@@ -1,3 +1,5 @@
+/* Decides which messages need a pack and when messages are old enough to expire, and drives the
+ * packer, the expirer and the janitor. */
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/features/tiering/tiering.h"
@@ -8,11 +10,13 @@
 #include <stdlib.h>
 
 enum {
-    /* As for whole segments (retention.c): a clock that is wrong for a moment costs no message. */
+    /* After a jump of the clock, nothing expires for the retention divided by this, as in
+     * retention.c. So a clock that is wrong for a moment deletes no message. */
     DOUBT_DIVISOR = 60,
     DOUBT_MAX_MS = 60 * 1000,
     CLOCK_JUMP_MS = 1000,
-    /* Under load a pack takes half a segment, which halves the packer's memory. */
+    /* With an archive, a pack of the topics with the default retention covers half a segment, which
+     * halves the packer's memory under load. */
     ARCHIVE_STEP = SEGMENT_SIZE / 2,
 };
 
@@ -127,7 +131,8 @@ uint64_t history_cutoff_ms(const struct broker *broker, uint64_t kept_ms)
     uint64_t doubt_ms =
         kept_ms / DOUBT_DIVISOR < DOUBT_MAX_MS ? kept_ms / DOUBT_DIVISOR : DOUBT_MAX_MS;
     uint64_t now = history_now_ms(broker);
-    // As of the last tick: a jump since then has not been doubted yet.
+    // Use the clock's offset from the last tick, because watch_clock() has yet to check for a jump
+    // since then.
     uint64_t passed_ms = (uint64_t)((int64_t)now + service->clock_lead_ms);
     uint64_t logged_ms = broker_now_ms(broker);
     uint64_t wanted_ms = kept_ms + broker->timekeeper.unlogged_ms;
@@ -137,7 +142,8 @@ uint64_t history_cutoff_ms(const struct broker *broker, uint64_t kept_ms)
     }
     uint64_t bound_ms = logged_ms - wanted_ms;
     uint64_t cutoff_ms = bound_ms;
-    // Steps of the log's time are no age. An earlier cutoff has more of them behind it.
+    // Jumps of the log's time do not count as age, so move the cutoff back by them. Repeat that,
+    // because an earlier cutoff may have more jumps after it.
     for (uint64_t steps_ms = 0, more_ms;
          (more_ms = machine_clock_steps_since(broker->machine, cutoff_ms)) > steps_ms;) {
         steps_ms = more_ms;
@@ -148,7 +154,7 @@ uint64_t history_cutoff_ms(const struct broker *broker, uint64_t kept_ms)
 
 /* --- What needs a pack -------------------------------------------------------------------- */
 
-/* The position of the topic's first message that no pack has. */
+/* Returns the position of the topic's first message that is in no pack, or UINT64_MAX. */
 static uint64_t first_unpacked(struct broker *broker, const struct topic *topic)
 {
     uint64_t lowest = UINT64_MAX;
@@ -169,10 +175,11 @@ static bool is_worth_packing(const struct broker *broker, uint64_t kept_ms, uint
     struct machine_segment segment;
     uint64_t number = position / SEGMENT_SIZE;
     bool lasts = kept_ms == 0 || kept_ms > live_local_retention_ms(&broker->live);
+    // An older segment is about to be discarded.
     return number < machine_segment_newest(broker->machine) &&
            (position < demand->due || (demand->ahead && lasts)) &&
            machine_segment_find(broker->machine, number, &segment) &&
-           segment.last_ms > history_cutoff_ms(broker, kept_ms); // Or it is about to be discarded.
+           segment.last_ms > history_cutoff_ms(broker, kept_ms);
 }
 
 uint64_t history_survey(struct broker *broker, const struct history_demand *demand)

@@ -11,12 +11,12 @@
 struct broker;
 struct history_service;
 
-/* For how long a topic keeps its messages, in ms; 0: without limit. */
+/* Returns how long a topic keeps its messages, in ms; 0: without limit. */
 uint64_t topic_retention_ms(const struct broker *broker, const struct topic *topic);
 
 typedef void purged_cb(struct broker *broker, void *context, enum status status);
-/* Discards a topic's visible messages from before a log time. Copies the name.
- * Calls done once, maybe before it returns. */
+/* Discards the topic's visible messages that were stored before the log time before_ms. Copies the
+ * name. Calls done() once, possibly before it returns. */
 void history_purge(struct broker *broker, struct slice topic, uint64_t before_ms, purged_cb *done,
                    void *context);
 

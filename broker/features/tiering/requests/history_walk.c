@@ -19,7 +19,8 @@ static enum status block_get(const struct history_walk *walk, const struct pack_
                : pack_object_read(walk->archive, walk->call, name, pack->size, run->block, block);
 }
 
-/* Leaves `message` NULL if it has stepped over a gap. */
+/* Reads the cursor's message from a pack. At a gap in the queue's offsets, it only moves the cursor
+ * past the gap and leaves `message` NULL. */
 static enum status read_packed(const struct history_walk *walk, struct history_cursor *cursor)
 {
     struct pack_run *run = &cursor->run;
@@ -78,7 +79,8 @@ static enum status read_logged(const struct history_walk *walk, struct history_c
     return STATUS_OK;
 }
 
-/* A run may reach into the log, which then has the same messages. */
+/* A loaded run of packed messages is read to its end, even where the log still has the same
+ * messages. */
 enum status history_cursor_next(const struct history_walk *walk, struct history_cursor *cursor)
 {
     const struct queue *queue = cursor->queue;

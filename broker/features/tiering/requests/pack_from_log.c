@@ -1,5 +1,5 @@
-/* Fills a pack from the log. The plan gives each message its place in the pack; then the log is
- * read once, in its own order. */
+/* Fills a pack from the log. A plan first gives each message its place in the pack, and then the
+ * log is read once, in log order. */
 #include "broker/core/read/reader.h"
 #include "broker/features/tiering/requests/pack_job.h"
 #include "broker/machine/segments/imports.h"
@@ -9,16 +9,19 @@
 #include <stdlib.h>
 
 enum {
-    STEP_BUDGET = LIMITS_PICK(4096, 64), /* Index entries and queues. */
+    /* How many index entries and queues one planning step may visit. */
+    STEP_BUDGET = LIMITS_PICK(4096, 64),
     ENTRIES_AT_ONCE = 256,
     WINDOW_SIZE = SEGMENT_SIZE / 16,
-    /* Read before each message: the header and the numbers of a FIRE_DUE that may carry it. */
+    /* How many bytes are read before each message, to see the header and the numbers of a FIRE_DUE
+     * operation that may contain it. */
     LEAD_SIZE = 8 + FIRE_DUE_PREFIX_SIZE,
-    WINDOW_HOLE_MAX = SEGMENT_SIZE / 512, /* Between two messages of one read. */
+    /* The largest gap between two messages that one read of the log spans. */
+    WINDOW_HOLE_MAX = SEGMENT_SIZE / 512,
 };
 
 struct planned {
-    uint64_t source; /* Where its bytes are now. */
+    uint64_t source; /* The log position at which the message's bytes currently are. */
     uint64_t position;
     uint64_t origin;
     uint64_t time_ms;
@@ -39,7 +42,7 @@ static size_t item_count(const struct pack_job *job)
     return job->items.size / sizeof(struct planned);
 }
 
-/* Also of struct planned, by its source. */
+/* Compares two uint64_t values. It also sorts struct planned, whose first member is `source`. */
 static int number_compare(const void *left, const void *right)
 {
     uint64_t a = *(const uint64_t *)left;
@@ -65,7 +68,7 @@ static void list_topics(struct pack_job *job)
     }
 }
 
-/* STATUS_LIMIT: the pack is full. */
+/* Gives the message a place in the pack. Returns STATUS_LIMIT if the pack is full. */
 static enum status plan_message(struct pack_job *job, const struct queue *queue,
                                 const struct index_entry *entry)
 {
@@ -103,7 +106,7 @@ static enum status plan_message(struct pack_job *job, const struct queue *queue,
     return STATUS_OK;
 }
 
-/* STATUS_PENDING: the queue has more. */
+/* Plans the queue's next messages. Returns STATUS_PENDING if the queue may have more. */
 static enum status plan_queue(struct pack_job *job, const struct queue *queue)
 {
     struct machine *machine = job->broker->machine;
@@ -118,7 +121,8 @@ static enum status plan_queue(struct pack_job *job, const struct queue *queue)
     if (status != STATUS_OK || position >= job->order.until) {
         return status;
     }
-    // What it has read before a miss is planned, so the next attempt gets further.
+    // Plan the entries that were read even if the read stopped at one that is not in memory, so
+    // that the next attempt gets further.
     enum status read =
         machine_queue_read(machine, queue, job->offset, ENTRIES_AT_ONCE, entries, &count);
     job->budget -= count < job->budget ? count : job->budget;
@@ -190,7 +194,8 @@ static void read_window(struct pack_job *job)
         pack_job_continue(job, STATUS_NOT_FOUND, PACK_DONE);
         return;
     }
-    begin -= LEAD_SIZE; // No more than the headers of its frame.
+    // This stays within the message's frame, whose headers are at least as long.
+    begin -= LEAD_SIZE;
     buf_clear(&job->window);
     job->read = (struct position_read){.position = begin,
                                        .size = end - begin,
@@ -200,8 +205,9 @@ static void read_window(struct pack_job *job)
     job->broker->ports->read(job->broker->ports->context, &job->read);
 }
 
-/* Where a parked message was first stored, which only the operation that brought it back knows; 0
- * for any other message. No client can set a prepared offset, so a body cannot imitate this. */
+/* Returns the position at which a delayed message that was paged to the store was first logged,
+ * which only the FIRE_DUE that brought it back knows. Returns 0 for any other message. No client
+ * can set a prepared offset, so a message body cannot imitate that operation. */
 static uint64_t parked_origin(const uint8_t *message, const struct planned *item)
 {
     struct operation operation;

@@ -1,11 +1,12 @@
-/* Fills a pack with what is alive in others. It joins runs and never splits one, so each of its
- * runs replaces whole rows. */
+/* Fills a pack with the live messages of other packs. It joins runs (pack.h) but never splits one,
+ * so each new run replaces whole rows of the queue's index. */
 #include "broker/features/tiering/requests/pack_job.h"
 #include "broker/features/tiering/state/packs.h"
 
 #include <stdlib.h>
 
-/* While the log waits for a pack, a rewrite ends with what it has after so long. */
+/* If messages in the log are waiting to be packed, a rewrite ends after this time with what it has
+ * copied. */
 enum { REWRITE_MS = 5000 };
 enum { AHEAD_RUNS_MAX = 64, AHEAD_SIZE = 8 * PACK_BLOCK_TARGET };
 
@@ -61,7 +62,8 @@ static void read_head(struct pack_job *job)
     }
 }
 
-/* STATUS_LIMIT: the pack is full. */
+/* Copies the retained messages of a run into the new pack. Returns STATUS_LIMIT if that pack is
+ * full. */
 static enum status copy_run(struct pack_job *job, const struct pack_run *run, struct slice block)
 {
     const struct queue *queue =
@@ -97,7 +99,8 @@ static void on_block(struct broker *broker, struct block_read *read, enum status
 {
     struct pack_job *job = CONTAINER_OF(read, struct pack_job, block);
     const struct pack_run *listed = (const struct pack_run *)(void *)job->items.data + job->next++;
-    // Unless it has been rewritten already, or was never adopted.
+    // Skip a run that the queue does not read from this block, because it was already rewritten or
+    // was never accepted.
     if (status == STATUS_OK && read->run.pack_id == listed->pack_id &&
         read->run.block.at == listed->block.at) {
         status = copy_run(job, &read->run, block);

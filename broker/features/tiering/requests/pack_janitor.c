@@ -1,7 +1,7 @@
-/* Chooses packs for a rewrite, and deletes the objects that no state needs any more.
+/* Chooses packs for a rewrite, and deletes the pack objects that no state needs any more.
  *
- * An object is deleted only if the state has no such pack and never will: that holds for a deposed
- * leader's view too. A dead pack stays in the state for the restore window. */
+ * An object is deleted only if the state has no such pack and never will, which is safe even for a
+ * deposed leader. A pack without live messages stays in the state for the restore window. */
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/requests/readers/pack_names.h"
 #include "broker/features/tiering/state/packs.h"
@@ -9,21 +9,25 @@
 
 enum {
     LOOK_MS = 1000,
-    /* Orphans come from a change of leader or a failure, and their upload may end much later. So
-     * listings begin soon after those, and become rarer. */
+    /* The delay of the first listing that looks for unrecorded pack objects. A change of leader or
+     * a failure leaves those, and their upload may end much later. So listings begin soon after
+     * such an event, and then become rarer. */
     LIST_FIRST_MS = 4000,
     LIST_PERIOD_MAX_MS = 3600 * 1000,
-    FORGETS_MAX = 256, /* In one look. */
-    REMOVES_MAX = 16,  /* In one job, behind which an upload may wait. */
-    /* A pack that is losing runs is left alone for this part of its retention: the rest of it may
-     * be about to expire as well. */
+    FORGETS_MAX = 256, /* The most PACK_FORGET operations that one scan of the packs proposes. */
+    /* The most objects that one archive job deletes, since an upload may wait behind it. */
+    REMOVES_MAX = 16,
+    /* A pack that has just lost messages is not rewritten for its retention divided by this, since
+     * the rest of it may be about to expire too. */
     SETTLE_DIVISOR = 8,
     SETTLE_MIN_MS = 2000,
     SETTLE_MAX_MS = 3600 * 1000,
     REWRITE_RETRY_MS = LIMITS_PICK(60, 3) * 1000,
-    SMALL_DIVISOR = 16, /* Of the target size. */
+    /* A pack is merged with others if its live bytes are below the target size divided by this. */
+    SMALL_DIVISOR = 16,
     MERGE_SPAN_DIVISOR = 4,
-    MERGES_MAX = 32, /* Kinds of small packs that one look tells apart. */
+    /* The most combinations of retention and size for which one scan collects small packs. */
+    MERGES_MAX = 32,
 };
 
 /* --- Rewrites ----------------------------------------------------------------------------- */
@@ -37,7 +41,8 @@ static bool is_mostly_dead(const struct broker *broker, const struct held_pack *
            broker_now_ms(broker) >= held->changed_ms + settle_ms;
 }
 
-/* Small packs of one class and about one size, so that a message is merged only a few times. */
+/* Small packs that are collected for one merge. They have the same retention and a similar size, so
+ * that a message is merged only a few times. */
 struct merge {
     struct pack_order order;
     int tier;
@@ -45,7 +50,8 @@ struct merge {
     uint64_t first_ms;
 };
 
-/* The merge that the pack has completed, or NULL. */
+/* Adds a small pack to the matching merge. Returns that merge if it is complete, and otherwise
+ * NULL. */
 static const struct merge *merge_add(struct merge *merges, size_t *count,
                                      const struct held_pack *held)
 {
@@ -183,7 +189,7 @@ static void on_removed(struct archive_job *job, enum status status)
     janitor->working = false;
     if (status == STATUS_OK) {
         janitor->broker->history->report.objects_deleted += janitor->batch.size / 8;
-    } else { // The next listing finds them again.
+    } else { // Drop the pending deletions; the next listing finds those objects again.
         buf_close(&janitor->doomed);
         list_after(janitor, LIST_FIRST_MS);
     }
@@ -207,7 +213,8 @@ static void start_job(struct broker *broker, struct pack_janitor *janitor)
     broker->ports->archive.submit(broker->ports->archive.context, &janitor->job);
 }
 
-/* The waiter's number is the pack's lineage. */
+/* Queues the deletion of a pack's object once PACK_FORGET is applied. waiter->number is the id of
+ * the backup (lineage) that holds the object. */
 static void on_forgotten(struct broker *broker, const struct waiter *waiter,
                          const struct operation *operation, const struct operation_result *result)
 {
@@ -226,7 +233,8 @@ static void forget_dead(struct broker *broker, struct pack_janitor *janitor)
     const struct held_pack *packs = machine_packs(broker->machine, &count);
     uint64_t cutoff_ms = history_cutoff_ms(broker, broker->settings->archive.restore_window_ms);
     const struct backup_progress backup = machine_backup_progress(broker->machine);
-    // However old the newest point that can be restored is, it keeps its packs.
+    // While changes wait for their upload, keep the packs that the newest archived state needs,
+    // however old that state is.
     if (backup.behind && backup.behind_ms <= cutoff_ms) {
         cutoff_ms = backup.behind_ms - 1;
     }

@@ -1,4 +1,5 @@
-/* The life of a pack job, and its last steps: seal, store, record. */
+/* Starts, advances and ends a pack job, and performs its last steps: completing the pack, storing
+ * it, and recording it in the log. */
 #include "broker/features/tiering/requests/pack_job.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/machine/segments/imports.h"
@@ -9,8 +10,11 @@
 enum {
     RETRY_MS = 1000,
     PARTS_AT_ONCE = 4,
-    PARTS_PER_SECOND = 160, /* Beyond what keeps up with the log. */
-    /* A run expires as a whole, so it spans no more than this part of the retention. */
+    /* How many parts of a pack are logged per second, on top of those that keep up with clients'
+     * writes. */
+    PARTS_PER_SECOND = 160,
+    /* A run of packed messages expires as a whole, so it spans at most the retention divided by
+     * this. */
     RUN_SPAN_DIVISOR = 8,
 };
 
@@ -45,9 +49,11 @@ void packer_start(struct broker *broker, const struct pack_order *order, uint64_
                               ? broker->history->paced_position
                               : log_end(broker);
     job->pack = (struct pack){.lineage = lineage, .class_ms = order->class_ms};
-    // Growing would copy tens of MiB in one turn of the loop. Untouched memory costs nothing.
+    // Reserve the whole pack now, since growing the buffer would copy tens of MiB in one loop
+    // iteration. Untouched memory costs nothing.
     buf_reserve(&job->builder.bytes, pack_target(lineage) + MESSAGE_SIZE_MAX);
-    // A rewrite adds a whole block beyond the limit.
+    // The limit for messages with many keys is one block lower, because a rewrite may exceed it by
+    // a whole block.
     job->messages_max = broker->history->many_keys
                             ? PACK_KEYS_MAX / PACK_MESSAGE_KEYS_MAX - PACK_BLOCK_MESSAGES_MAX
                             : PACK_MESSAGES_MAX;
@@ -118,7 +124,8 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
     (void)broker;
     enum status status = result->status;
     if (status == STATUS_OK && operation == NULL) {
-        status = STATUS_NOT_LEADER; // Another leader has logged it.
+        // Another leader has logged the operation, so its result is not known here.
+        status = STATUS_NOT_LEADER;
     } else if (status == STATUS_OK && operation->type == OPERATION_PACK_BEGIN) {
         job->pack.id = result->pack_id;
     }
@@ -128,7 +135,8 @@ static void on_applied(struct broker *broker, const struct waiter *waiter,
     }
 }
 
-/* `step` follows once all that is proposed has been applied. */
+/* Proposes an operation for the job's pack. The job continues with `step` once all its proposed
+ * operations are applied. */
 static bool propose(struct pack_job *job, enum operation_type type,
                     struct operation_history operation, enum pack_step step)
 {
@@ -144,8 +152,9 @@ static bool propose(struct pack_job *job, enum operation_type type,
     return status == STATUS_OK;
 }
 
-/* Parts fill every replica's store, and apply waits whenever the checkpoints fall behind. So they
- * go only a little faster than clients write, which is enough to keep up with them. Full disks do
+/* Returns whether the job must pause before it logs more parts of its pack. Parts fill every
+ * replica's store, and apply waits whenever checkpoints fall behind, so parts go only a little
+ * faster than clients write. There is no pause when disks are filling up, since retention then does
  * not wait long for a pack. */
 static bool is_ahead_of_pace(const struct pack_job *job)
 {
@@ -160,7 +169,7 @@ static bool is_ahead_of_pace(const struct pack_job *job)
 static void propose_parts(struct pack_job *job)
 {
     if (is_ahead_of_pace(job)) {
-        job->state = WORK_IDLE; // Until the next tick.
+        job->state = WORK_IDLE; // The next tick wakes the job again.
         return;
     }
     bool more = true;
@@ -221,7 +230,7 @@ static void finish(struct pack_job *job)
     struct history_service *service = broker->history;
     enum status status = job->status;
     bool rewrite = job->order.source_count > 0;
-    // STATUS_NOT_FOUND: the messages have been deleted or moved meanwhile.
+    // STATUS_NOT_FOUND is no failure: the messages were deleted or moved meanwhile.
     if (status != STATUS_OK && status != STATUS_NOT_FOUND && status != STATUS_NOT_LEADER &&
         status != STATUS_STALE && history_leads(broker)) {
         service->report.pack_failures++;
@@ -238,7 +247,8 @@ static void finish(struct pack_job *job)
     if (rewrite) {
         janitor_on_rewritten(broker, &job->order, status == STATUS_OK);
     } else {
-        service->order.until = 0; // It may be this job's order again.
+        // Drop the pending order, which may repeat the one that this job has handled.
+        service->order.until = 0;
         service->progress = status == STATUS_OK;
         service->rest_ms = status == STATUS_OK ? 0 : history_now_ms(broker) + RETRY_MS;
     }

@@ -1,4 +1,4 @@
-/* RAFTMQ_PURGE_TOPIC and RAFTMQ_TOPIC_USAGE (docs/protocol.md). */
+/* Handles RAFTMQ_PURGE_TOPIC and RAFTMQ_TOPIC_USAGE (docs/protocol.md). */
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/machine/state/feature.h"
@@ -8,15 +8,16 @@
 #include <stdlib.h>
 
 struct purge {
-    purged_cb *done; /* NULL: `to` gets a response. */
+    /* Called when the purge ends. If it is NULL, a response goes to `to` instead. */
+    purged_cb *done;
     void *context;
     struct reply_to to;
     struct name topic;
-    int64_t before_ms; /* Negative: all. */
+    int64_t before_ms; /* Messages stored before this time are purged; negative: all messages. */
     bool dry_run;
     uint64_t messages;
     uint64_t remaining;
-    uint64_t waiting; /* Delayed and half messages, which stay. */
+    uint64_t waiting; /* The number of delayed and half messages, which a purge leaves in place. */
 };
 
 static void respond(struct broker *broker, const struct purge *purge)
@@ -59,7 +60,8 @@ static void on_purged(struct broker *broker, const struct waiter *waiter,
     finish(broker, purge, result->status);
 }
 
-/* Adds the queue to the operation. The scope has any error. */
+/* Adds the queue's messages to purge to the DISCARD operation. The caller sees a failed read in
+ * machine_index_status(). */
 static void plan_queue(struct machine *machine, const struct queue *queue, struct purge *purge,
                        struct operation_history *discard, struct buf *data)
 {
@@ -76,7 +78,8 @@ static void plan_queue(struct machine *machine, const struct queue *queue, struc
     if (status != STATUS_OK || front == queue->offset_first) {
         return;
     }
-    // To purge everything needs no archive: its last message ends a run, if it is in one.
+    // A purge of the whole queue only peeks, so it needs no archive. If the last message is in a
+    // pack, it ends a run, whose row in the store has its position.
     status = front == queue->offset_next
                  ? machine_queue_peek(machine, queue, front - 1, &last)
                  : machine_queue_read(machine, queue, front - 1, 1, &last, &count);

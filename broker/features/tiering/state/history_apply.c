@@ -1,4 +1,5 @@
-/* The operations of operation_history.h. */
+/* Applies the operations that record and forget packs and discard messages
+ * (operation_history.h). */
 #include "broker/features/tiering/state/pack_table.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/machine/machine_internal.h"
@@ -83,7 +84,7 @@ static enum status add_part(struct machine *machine, const struct operation_hist
     return STATUS_OK;
 }
 
-/* The rows that end within a run. */
+/* Begins a walk over the queue's stored runs whose last offset lies within `run`. */
 static void covered_begin(struct paged_walk *walk, const struct machine *machine,
                           const struct pack_run *run)
 {
@@ -100,7 +101,8 @@ static bool covered_next(struct paged_walk *walk, struct pack_run *row)
            run_row_decode(walk->machine, value, row) == STATUS_OK;
 }
 
-/* Does it have exactly the retained messages of some runs? */
+/* Returns whether a rewritten run holds exactly the retained messages of one or more whole runs
+ * that the queue has now. */
 static bool replaces_runs(const struct machine *machine, const struct queue *queue,
                           const struct pack_run *run)
 {
@@ -148,7 +150,8 @@ static bool run_adopt(struct machine *machine, const struct pack *pack, const st
     return true;
 }
 
-/* The runs of the operation PACK; false if any is malformed. */
+/* Decodes the pack and its runs from a PACK operation. Returns false if any of them is
+ * malformed. */
 static bool pack_check(const struct operation_history *operation, struct pack *pack,
                        struct slice *runs)
 {
@@ -184,7 +187,8 @@ static enum status record_pack(struct machine *machine, const struct operation_h
         machine->packs->part_bytes != (held.pack.lineage == 0 ? held.pack.size : 0)) {
         return STATUS_MALFORMED;
     }
-    pack_add(machine, &held); // Its rows are valid only while it is in the table.
+    // Add the pack first, because the rows of its runs are valid only while it is in the table.
+    pack_add(machine, &held);
     for (size_t at = 0; at < runs.size; at += PACK_RUN_SIZE) {
         struct pack_run run;
         bool valid = pack_run_decode(runs.data + at, &run);
@@ -224,7 +228,8 @@ static enum status discard_front(struct machine *machine, const struct operation
         return machine_gate(machine);
     }
     if (discard->topic_changed_index != 0 && discard->topic_changed_index != topic->changed_index) {
-        return STATUS_STALE; // Its retention may be longer now.
+        // The topic has changed since the proposal, so its retention may be longer.
+        return STATUS_STALE;
     }
     for (size_t at = 0; at < discard->data.size; at += DISCARD_ITEM_SIZE) {
         struct queue *queue =
@@ -234,7 +239,8 @@ static enum status discard_front(struct machine *machine, const struct operation
             result->discarded += (uint64_t)(offset - queue->offset_first);
             queue_cut(machine, queue, offset);
             STATE_RAISE(front_deleted, machine, queue, offset);
-            queue_report(machine, queue); // An ordered pop may have waited behind one of them.
+            // Report the change, since an ordered pop may have waited behind a discarded message.
+            queue_report(machine, queue);
         }
     }
     uint64_t bound = machine->entry_position;
@@ -310,7 +316,8 @@ void history_foresee(const struct machine *machine, const struct operation *oper
         for (size_t at = 0; at + SWEEP_ITEM_SIZE <= history->data.size; at += SWEEP_ITEM_SIZE) {
             struct key key = swept_key(history->data, at);
             enum status status = run_get(machine, key_slice(&key), &run);
-            (void)status; // The scope has it.
+            // The read only serves to have a row that is not cached loaded before apply.
+            (void)status;
         }
         return;
     }

@@ -1,4 +1,4 @@
-/* Loads and hashes the resident rows of history. */
+/* Loads and hashes the state about history packs that is kept in memory. */
 #include "broker/features/tiering/state/pack_table.h"
 #include "broker/machine/machine_internal.h"
 

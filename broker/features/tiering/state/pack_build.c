@@ -1,11 +1,12 @@
-/* Writes a pack. */
+/* Builds a pack in memory, in the format of pack.h. */
 #include "broker/features/tiering/state/pack.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/message.h"
 
 #include <stdlib.h>
 
-enum { FILTER_BITS_PER_KEY = 10 }; /* One search in a hundred reads a key page in vain. */
+/* At this Bloom filter size, one search in a hundred reads a key page in vain. */
+enum { FILTER_BITS_PER_KEY = 10 };
 
 static_assert(PACK_RUNS_MAX <= UINT16_MAX && PACK_BLOCK_MESSAGES_MAX <= UINT16_MAX,
               "a key names its message in 16 bits each");
@@ -133,7 +134,8 @@ static bool run_seal(struct pack_builder *builder, uint32_t ordinal, struct pack
             return false;
         }
         const struct sorted_key key = {0, entry.position, (uint16_t)ordinal, (uint16_t)i};
-        message_terms_read(message.properties, run->topic_id, &terms); // As pack_key_hash().
+        // This hashes the keys in the same way as pack_key_hash().
+        message_terms_read(message.properties, run->topic_id, &terms);
         for (uint32_t k = 0; k < terms.key_count; k++) {
             key_put(keys, key, terms.keys[k]);
         }

@@ -51,7 +51,8 @@ enum status machine_pack_read(const struct machine *machine, uint64_t id, struct
     }
     size_t begin = out->size;
     enum status status = STATUS_OK;
-    // It goes on after a miss, so that one fetch loads all parts.
+    // Go on after a part that is not in memory, so that one fetch from the store loads all missing
+    // parts.
     for (uint32_t part = range.at / PACK_PART_SIZE;
          (uint64_t)part * PACK_PART_SIZE < end && (status == STATUS_OK || status == STATUS_BUSY);
          part++) {

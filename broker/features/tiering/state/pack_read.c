@@ -1,4 +1,4 @@
-/* Decodes the parts of a pack. Nothing here trusts their bytes. */
+/* Decodes the parts of a pack, without trusting their bytes. */
 #include "broker/features/tiering/state/pack.h"
 #include "common/base/crc32c.h"
 #include "common/remoting/message.h"
@@ -104,7 +104,8 @@ uint64_t pack_position_hash(uint64_t position)
 {
     uint8_t bytes[8];
     le64_put(bytes, position);
-    return pack_key_hash(0, slice_of(bytes, sizeof bytes)); // No topic has the id 0.
+    // No topic has the id 0, so positions are hashed apart from all message keys.
+    return pack_key_hash(0, slice_of(bytes, sizeof bytes));
 }
 
 uint64_t pack_filter_bit(uint64_t hash, uint32_t probe, size_t size)
@@ -112,7 +113,8 @@ uint64_t pack_filter_bit(uint64_t hash, uint32_t probe, size_t size)
     return ((hash & UINT32_MAX) + probe * ((hash >> 32) | 1)) % (size * 8);
 }
 
-/* How many items, of `size` bytes and beginning with a hash, are below that one. */
+/* Returns how many sorted items have a hash below `hash`. Each item has `size` bytes and begins
+ * with its hash. */
 static uint32_t rank(struct slice items, size_t size, uint64_t hash)
 {
     uint32_t low = 0;

@@ -1,7 +1,8 @@
-/* The resident table of packs. A row changes seldom, so it goes straight into the next checkpoint.
+/* The table of packs, which is kept in memory. Its rows seldom change, so each change goes straight
+ * into the next checkpoint's batch.
  *
- *   head  u64 last id, u8 open, u32 parts and u64 bytes of the open pack, u64 horizon of the LMQs
- *   pack  the pack, u32 live runs, u32 their bytes, u64 time of the last change */
+ *   head   u64 last id, u8 open, u32 parts and u64 bytes of the open pack, u64 horizon of the LMQs
+ *   pack   the pack, u32 live runs, u32 their bytes, u64 time of the last change */
 #include "broker/features/tiering/state/pack_table.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/machine/machine_internal.h"
@@ -63,7 +64,7 @@ static struct slice row_encode(const struct held_pack *held, uint8_t row[PACK_RO
     return slice_of(row, PACK_ROW_SIZE);
 }
 
-/* Adds a pack to the derived sums (step 1), or takes it from them (-1). */
+/* Adds a pack to the table's totals and hash if `step` is 1, or subtracts it if `step` is -1. */
 static void count(struct pack_table *state, const struct held_pack *held, int64_t step)
 {
     uint8_t row[PACK_ROW_SIZE];

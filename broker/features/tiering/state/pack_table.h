@@ -7,20 +7,21 @@
 
 struct pack_table {
     uint64_t pack_last; /* The highest id that a pack was given. */
-    bool pack_open;     /* The pack with that id may still be recorded. */
+    bool pack_open; /* The pack with the id pack_last has been begun, and may still be recorded. */
     uint32_t part_count;
     uint64_t part_bytes;
     struct held_pack *packs;
     size_t pack_count;
     size_t pack_capacity;
     uint64_t packs_hash;
-    struct history_totals totals; /* Derived. */
+    struct history_totals totals; /* Sums over `packs`, which are not stored in a checkpoint. */
 };
 
 void pack_table_close(struct machine *machine);
-/* Its id is above all others. */
+/* Adds a pack to the table. Its id must be above all others. */
 void pack_add(struct machine *machine, const struct held_pack *held);
-/* Takes the numbers of a pack that is in the table. One in the store goes with its last run. */
+/* Updates the live counts of a pack in the table. A pack that the store holds is deleted as soon as
+ * it has no live run. */
 void pack_set_live(struct machine *machine, const struct held_pack *live);
 void pack_lose_run(struct machine *machine, const struct pack_run *run);
 void pack_remove(struct machine *machine, uint64_t id);

@@ -1,5 +1,5 @@
-/* The packs that a broker group has recorded in its log. The table is resident. Feature level 3.
- * Loop thread only. */
+/* The table of the history packs that a broker group has recorded in its log. It is kept in memory.
+ * Needs feature level 3. Loop thread only. */
 #ifndef BROKER_FEATURES_TIERING_STATE_PACKS_H
 #define BROKER_FEATURES_TIERING_STATE_PACKS_H
 
@@ -10,18 +10,23 @@ enum { PACKS_MAX = 1024 * 1024, RUN_SWEEP_MAX = LIMITS_PICK(1024, 8) };
 
 struct held_pack {
     struct pack pack;
-    uint32_t live_runs;  /* 0: it is dead, and waits for PACK_FORGET. */
-    uint32_t live_size;  /* Of their blocks. */
-    uint64_t changed_ms; /* The log's time when it was recorded, or last lost a run. */
+    /* How many of the pack's runs queues still refer to; 0: the pack is dead, and waits for
+     * PACK_FORGET. */
+    uint32_t live_runs;
+    uint32_t live_size; /* The bytes of the pack's blocks that queues still refer to. */
+    /* The log's time when the pack was recorded, or last lost a run of messages. */
+    uint64_t changed_ms;
 };
 
-/* All, by rising id. Borrowed until the next apply. */
+/* Returns all packs, by ascending id. The array is borrowed until the next apply. */
 const struct held_pack *machine_packs(const struct machine *machine, size_t *count);
-/* NULL if there is none. */
+/* Returns NULL if the table has no pack with this id. */
 const struct held_pack *machine_pack_find(const struct machine *machine, uint64_t id);
-/* No pack below this id will ever be recorded that is not recorded now. */
+/* Returns the lowest id that a pack may still be recorded with. A pack below it that is not in the
+ * table never will be. */
 uint64_t machine_packs_settled(const struct machine *machine);
-/* Appends a range of a pack in the store, or nothing. STATUS_NOT_FOUND: the pack is gone. */
+/* Appends a range of a pack that the store holds to `out`; it appends nothing on an error. Returns
+ * STATUS_NOT_FOUND if the pack is gone. */
 WARN_UNUSED enum status machine_pack_read(const struct machine *machine, uint64_t id,
                                           struct pack_range range, struct buf *out);
 
@@ -29,8 +34,9 @@ struct history_totals {
     uint64_t packs;
     uint64_t store_bytes;
     uint64_t archive_bytes;
-    uint64_t dead_bytes; /* Of those in the archive: packs that only a restore may need. */
-    uint64_t discards;   /* Changes whenever a run may have died. */
+    /* The part of archive_bytes in packs without live messages, which only a restore may need. */
+    uint64_t dead_bytes;
+    uint64_t discards; /* A counter that changes whenever packed messages may have been deleted. */
 };
 struct history_totals machine_history_totals(const struct machine *machine);
 

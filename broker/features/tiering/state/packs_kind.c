@@ -1,9 +1,10 @@
-/* What each event of the machine does to packs (state_kind.h). */
+/* How each event of the state machine affects the history packs (state_kind.h). */
 #include "broker/features/tiering/state/pack_table.h"
 #include "broker/machine/state_answers.h"
 
 // clang-format off
-/* History: packs, their runs, and the topics' usage and horizons. */
+/* The state of history: the packs, their runs of messages, and for each topic its bytes in use and
+ * the position below which it has lost messages. */
 KIND(PACKS,
     .checkpoint = RUNS(topic_histories_checkpoint),
     .hash = RUNS(history_state_hash),

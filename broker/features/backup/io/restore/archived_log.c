@@ -21,7 +21,8 @@ enum status archived_log_open(struct archived_log *log, struct archive *archive,
                                  .signature = *signature,
                                  .inventory = {.on_log = on_object, .context = log}};
     enum status status = statement_get(archive, call, &signature->place, &log->statement);
-    // Without it, less is known to be complete. The listing tells whether access is denied.
+    // Go on without the statement, which only tells how far the backup is complete. If access is
+    // really denied, the listing fails too.
     if (status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_CORRUPT ||
         status == STATUS_DENIED) {
         status = inventory_take(archive, call, &signature->place, &log->inventory);
@@ -58,7 +59,7 @@ uint64_t archived_log_complete_ms(const struct archived_log *log)
 void archived_log_expect(const struct archived_log *log, size_t ordinal)
 {
     const struct log_object *object = &log->objects[ordinal];
-    // The next object begins about where this one ends, unless they overlap.
+    // Estimate the object's size from the position of the next object, unless the two overlap.
     uint64_t size = ordinal + 1 < log->object_count && object[1].first > object->last
                         ? object[1].position - object->position
                         : LOG_OBJECT_TARGET;
@@ -127,7 +128,8 @@ static bool is_lost(enum status status)
     return status == STATUS_CORRUPT || status == STATUS_NOT_FOUND;
 }
 
-/* Only objects of one segment can hold the same entry. */
+/* Loads an object that contains entry `index`. If that is corrupt or missing, it tries the earlier
+ * objects of the same segment, since only those can overlap it. */
 static enum status load_holder(const struct archived_log *log, uint64_t index, struct buf *frames)
 {
     size_t end = archived_log_rank(log, index);
@@ -183,8 +185,8 @@ enum status archived_log_walk(const struct archived_log *log, uint64_t first, ui
     return status;
 }
 
-/* The first entry in which two loaded objects differ, or 0. The later one begins within the other.
- */
+/* Returns the index of the first entry in which two loaded objects differ, or 0. `later` must begin
+ * within `earlier`. */
 static uint64_t first_difference(const struct archived_log *log, struct slice earlier,
                                  struct slice later)
 {
@@ -226,7 +228,9 @@ enum status archived_log_find_fork(const struct archived_log *log, uint64_t posi
                 *index = found;
                 last = found - 1;
             }
-            status = is_lost(status) ? STATUS_OK : status; // No restore can use that version.
+            // Ignore a corrupt or missing object, since no restore can use its version of the
+            // entries.
+            status = is_lost(status) ? STATUS_OK : status;
         }
         furthest = object->last > other->last ? i : furthest;
     }

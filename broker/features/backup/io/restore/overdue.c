@@ -6,7 +6,8 @@
 #include "broker/machine/segments/imports.h"
 #include "common/remoting/attributes/reserve_time.h"
 
-/* With `by_segment`, a message goes only when its whole segment does. */
+/* Sets *due if the queue's oldest message is past its retention. With `by_segment`, a message
+ * expires only when its whole log segment does. */
 static enum status queue_is_overdue(struct machine *machine, const struct queue *queue,
                                     uint64_t cutoff_ms, bool by_segment, bool *due)
 {

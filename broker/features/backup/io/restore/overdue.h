@@ -1,4 +1,5 @@
-/* What retention would delete from a restored state as soon as it runs. Blocking; one thread. */
+/* Finds the topics from which retention would delete messages as soon as a restored group runs.
+ * Blocking; one thread. */
 #ifndef BROKER_FEATURES_BACKUP_IO_RESTORE_OVERDUE_H
 #define BROKER_FEATURES_BACKUP_IO_RESTORE_OVERDUE_H
 
@@ -10,12 +11,13 @@ struct machine;
 /* Valid when zeroed. */
 struct overdue_topics {
     uint64_t count;
-    struct buf example; /* The name of one. */
+    struct buf example; /* The name of one of the counted topics. */
 };
 
 struct overdue {
-    struct overdue_topics by_node;  /* The node's configuration decides their retention, */
-    struct overdue_topics by_state; /* or their own attribute or a run-time setting. */
+    struct overdue_topics by_node; /* Topics whose retention comes from the node's configuration. */
+    /* Topics whose retention comes from their own attribute or from a run-time setting. */
+    struct overdue_topics by_state;
 };
 
 /* Counts the ordinary topics that have messages past their retention at now_ms.

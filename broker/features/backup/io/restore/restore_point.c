@@ -7,7 +7,9 @@ struct search {
     struct restore_point *point;
 };
 
-/* STATUS_PENDING at the first later entry. Times may step back, and the state's clock does not. */
+/* Advances the point to this entry, or returns STATUS_PENDING at the first entry after the
+ * requested time. The point keeps the highest time, because entry times may step back while the
+ * state's clock does not. */
 static enum status on_entry(void *context, const struct log_frame *frame, struct slice payload)
 {
     struct search *search = context;
@@ -25,7 +27,8 @@ static enum status on_entry(void *context, const struct log_frame *frame, struct
     return STATUS_OK;
 }
 
-/* The last command up to `limit` that precedes every later time; its index stays 0 without one. */
+/* Finds the last command entry, up to index `limit`, that precedes every entry later than time_ms.
+ * point->index is 0 if there is none. */
 static enum status find_command(const struct archived_log *log, uint64_t time_ms, uint64_t limit,
                                 struct restore_point *point)
 {
@@ -38,7 +41,8 @@ static enum status find_command(const struct archived_log *log, uint64_t time_ms
     point->index = point->time_ms = 0;
     for (size_t i = end < ranked ? end + 1 : end; i-- > 0 && point->index == 0;) {
         const struct log_object *object = &log->objects[i];
-        // An earlier object may reach further than this one.
+        // Scan up to the end of the gapless run, because an earlier object may reach further than
+        // this one.
         uint64_t last = inventory_run_of(&log->inventory, object->first)->last;
         last = last < limit ? last : limit;
         enum status status = archived_log_scan(log, object->first, last, on_entry, &search);
@@ -64,7 +68,8 @@ static bool find_checkpoint(const struct inventory *inventory, const struct log_
     return false;
 }
 
-/* Between two runs, nobody knows what happened. */
+/* Returns whether time_ms falls into a gap of the archived log after `run`, where the changes are
+ * unknown. */
 static bool ends_before_gap(const struct inventory *inventory, const struct log_run *run,
                             uint64_t time_ms)
 {
@@ -103,7 +108,8 @@ enum status restore_point_find_up_to(const struct archived_log *log, uint64_t ti
             continue;
         }
         uint64_t log_first = inventory->checkpoints[point->checkpoint].name.log_first;
-        // The next entry counts: the other version of it may be within the time.
+        // Check the entry after the point too, because another version of that entry may be within
+        // the requested time.
         status =
             archived_log_find_fork(log, log_first, point->index + (limit > point->index), &fork);
         if (status != STATUS_OK || fork == 0) {

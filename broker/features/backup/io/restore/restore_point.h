@@ -1,4 +1,4 @@
-/* Which entry of a backup a time stands for. Blocking; one thread. */
+/* Finds the entry of a backup at which a restore to a given time ends. Blocking; one thread. */
 #ifndef BROKER_FEATURES_BACKUP_IO_RESTORE_RESTORE_POINT_H
 #define BROKER_FEATURES_BACKUP_IO_RESTORE_RESTORE_POINT_H
 
@@ -6,27 +6,30 @@
 
 #define RESTORE_NEWEST UINT64_MAX
 
-/* Why a point is earlier than the time that was asked for. */
+/* The reason why a restore ends earlier than the requested time. */
 enum shortfall {
     SHORTFALL_NONE,
-    SHORTFALL_GAP,  /* Entries, or the checkpoint that they need, are missing. */
+    SHORTFALL_GAP,  /* Entries are missing, or the checkpoint that they need is. */
     SHORTFALL_FORK, /* Two copies of the group have written different entries. */
-    SHORTFALL_END,  /* The backup is not known to be complete that far. */
+    SHORTFALL_END,  /* The backup is not known to be complete up to the requested time. */
 };
 
 struct restore_point {
-    uint64_t index; /* Of the last command that is restored. */
+    uint64_t index; /* The index of the last command entry that is restored. */
     uint64_t term;
     uint64_t time_ms;
-    size_t checkpoint; /* The ordinal in the inventory of the last one that leads there. */
+    /* The position in inventory.checkpoints of the newest checkpoint from which the point can be
+     * reached. */
+    size_t checkpoint;
     enum shortfall shortfall;
 };
 
-/* The latest point that can be restored and has no entry after time_ms.
- * Errors: STATUS_STALE  there is none: the backup begins later; and those of archived_log.h. */
+/* Finds the latest point that can be restored and includes no entry after time_ms. Errors:
+ * STATUS_STALE if there is none, because the backup begins later; those of archived_log.h. */
 WARN_UNUSED enum status restore_point_find(const struct archived_log *log, uint64_t time_ms,
                                            struct restore_point *point);
-/* The same, without the entries after `limit`. */
+/* Like restore_point_find(), but ignores the entries after index `limit`, and does not check how
+ * far the backup is complete. */
 WARN_UNUSED enum status restore_point_find_up_to(const struct archived_log *log, uint64_t time_ms,
                                                  uint64_t limit, struct restore_point *point);
 

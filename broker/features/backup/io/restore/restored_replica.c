@@ -22,7 +22,8 @@ static enum status on_entry(void *context, const struct log_frame *frame, struct
     return import_explain(writing->call, replica_import_copy(writing->import, frame, payload));
 }
 
-/* Only the part that the final state needs, which may be much less than its checkpoint did. */
+/* Copies the part of the archived log that the restored state still needs, which may be much less
+ * than its checkpoint needed. */
 static enum status copy_log(struct writing *writing, const struct archived_log *source,
                             uint64_t last)
 {

@@ -9,26 +9,29 @@
 
 struct replica_restore {
     const struct settings *settings;
-    const struct group_settings *group; /* Its members become the voters. */
+    const struct group_settings *group; /* The group to restore. Its members become the voters. */
     const struct log *log;
-    bool accept_loss;          /* Of history. Otherwise that is STATUS_NOT_FOUND. */
-    bool late;                 /* Other members have begun from this point. */
-    struct pack_losses losses; /* A result. */
-    const char *directory;     /* Is created, and must not exist. */
-    uint64_t term;             /* Above the point's, and equal on all members. */
-    uint64_t now_ms;           /* Wall clock. */
-    struct slice groups;       /* As in takeover.h. */
-    /* Results: */
-    uint64_t hash;          /* machine_hash() at the point. */
-    bool migrating;         /* The group was a mirror, or fenced for one. */
-    struct overdue overdue; /* The caller closes it. */
+    /* Go on if the archive lacks history packs, instead of failing with STATUS_NOT_FOUND. */
+    bool accept_loss;
+    bool late;                 /* Other members of the group already run from this restore point. */
+    struct pack_losses losses; /* Result: the history packs that the archive lacks. */
+    const char *directory;     /* The data directory to create, which must not exist. */
+    /* The term in which the restored group begins. It is above the point's, and equal on all
+     * members. */
+    uint64_t term;
+    uint64_t now_ms;     /* The current wall-clock time. */
+    struct slice groups; /* The broker groups of the new cluster; see takeover.h. */
+    uint64_t hash;       /* Result: machine_hash() at the restore point. */
+    bool migrating;      /* Result: the group was a mirror, or was fenced for a migration. */
+    /* Result: the topics with messages past their retention. The caller closes it. */
+    struct overdue overdue;
 };
 
 /* Whether a restore corrects running consumers and pauses retention. That needs feature level 4. */
 bool restore_forks(const struct settings *settings);
 
-/* The log ends as takeover.h says.
- * Errors: as restored_state_open(); the directory is then of no use. */
+/* Writes the store and the log of a replica at `point`, and appends the new membership
+ * (takeover.h). Errors: those of restored_state_open(); the directory is then unusable. */
 WARN_UNUSED enum status restored_replica_write(struct replica_restore *restore,
                                                const struct archived_log *source,
                                                const struct restore_point *point);

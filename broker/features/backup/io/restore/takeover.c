@@ -25,7 +25,8 @@ enum status import_explain(struct object_call *call, enum status status)
                                                           : status_text(status));
 }
 
-/* Its time is the state's, so that all members write the same bytes. */
+/* Appends the pending entry to the log and applies it. The entry takes its time from the state
+ * machine's clock, so that all members write the same bytes. */
 static enum status commit_entry(struct writing *writing)
 {
     struct restored_state *state = writing->state;
@@ -41,8 +42,8 @@ static enum status commit_entry(struct writing *writing)
     return status;
 }
 
-/* These name nodes and the numbers of groups. A new record begins from the configuration, and the
- * groups report their items again. */
+/* Drops the cluster record's items that name the old cluster's nodes or group numbers. A new record
+ * begins from the configuration, and the groups report their items again. */
 static enum status drop_topology(struct writing *writing, enum item_class class)
 {
     enum status status = STATUS_OK;
@@ -79,7 +80,8 @@ static int compare_names(const void *a, const void *b)
     return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
 }
 
-/* Only the old topology knew that a group had retired. Sorted, since a table has no order. */
+/* Removes the peer groups that the new cluster lacks, since only the dropped topology recorded that
+ * a group had retired. The names are sorted, so that all members write the same bytes. */
 static void forget_peers(struct writing *writing, struct slice groups)
 {
     const struct map *peers = machine_peers(writing->state->machine);
@@ -110,7 +112,8 @@ static void put_fork(struct writing *writing, const struct takeover *takeover)
         entry_put_fork(&writing->entry, &(struct operation_fork){time_ms});
     }
     if (takeover->pauses_retention) {
-        // One stamp in all groups, so that the record sees one change.
+        // All groups stamp the setting with the same time, so that the cluster record sees one
+        // change.
         const struct item_key key = live_item_key(LIVE_RETENTION_PAUSED, LIVE_FROM_CLUSTER);
         entry_put_item(
             &writing->entry,

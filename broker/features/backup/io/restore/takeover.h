@@ -1,30 +1,33 @@
-/* Ends a copy of another cluster's log, so that a new membership continues it in a new epoch
- * (docs/decisions/0098). A restore and a standby's switch both end this way. Blocking; one thread.
- */
+/* Appends the entries with which a new membership takes over a copy of another cluster's log, in a
+ * new epoch (docs/decisions/0098). Both a restore and a standby's switch end this way. Blocking;
+ * one thread. */
 #ifndef BROKER_FEATURES_BACKUP_IO_RESTORE_TAKEOVER_H
 #define BROKER_FEATURES_BACKUP_IO_RESTORE_TAKEOVER_H
 
 #include "broker/features/backup/io/restore/restored_state.h"
 #include "raft-glue/replica_import.h"
 
-/* All members must use the same, since each writes the entries for itself. Borrows. */
+/* The parameters of a takeover. All members of the group must use the same values, since each
+ * writes the entries for itself. Pointers are borrowed. */
 struct takeover {
-    uint64_t term; /* Above that of the last entry. */
-    bool metadata; /* It is the metadata group. */
-    /* The broker groups of the new cluster, with ';' between them. Claims no longer wait for
-     * others. Empty: it is not known whether those still exist. */
+    uint64_t term; /* The new term, which is above that of the log's last entry. */
+    bool metadata; /* The log belongs to the metadata group. */
+    /* The broker groups of the new cluster, separated by ';'. Claims of transactions stop waiting
+     * for groups that are not listed. Empty if it is unknown which groups still exist. */
     struct slice groups;
-    /* These raise the feature level to 4. */
-    bool forks;            /* Clients may have seen later entries (machine/consumers/fork.h). */
-    bool pauses_retention; /* The state may be old. */
-    /* Appends further operations to an entry, until it returns false. May be NULL. */
+    /* Either of `forks` and `pauses_retention` raises the feature level to 4. */
+    /* Log a FORK, because clients may have seen later entries (machine/consumers/fork.h). */
+    bool forks;
+    bool pauses_retention; /* Pause retention, because the restored messages may be old. */
+    /* Called repeatedly to append further operations to an entry, until it returns false. May be
+     * NULL. */
     bool (*put_more)(void *context, const struct machine *machine, struct buf *entry);
     void *context;
 };
 
-/* Appends the import's membership and the entries that take the group out of its backup and its
- * cluster record, applies them, and makes all durable. The replica then never turns to a former
- * member. Errors: STATUS_IO, STATUS_DISK_FULL; explained in state->call->error. */
+/* Appends the import's membership, and the entries that take the group out of its old backup and
+ * cluster record. It applies them and makes everything durable, so the replica never contacts a
+ * former member. Errors: STATUS_IO, STATUS_DISK_FULL; explained in state->call->error. */
 WARN_UNUSED enum status takeover_write(const struct takeover *takeover,
                                        struct restored_state *state, struct replica_import *import);
 

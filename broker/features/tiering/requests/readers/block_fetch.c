@@ -1,5 +1,6 @@
-/* The index entries in packs that an attempt (store_reads.h) has missed. Once loaded they stay with
- * it, without their messages, so it makes progress whatever the cache holds. Loop thread only. */
+/* Loads the index entries in packs that a read attempt (store_reads.h) found missing, and reads
+ * ahead for consumers. Loaded entries stay with the attempt, without their messages, so it makes
+ * progress whatever the cache evicts. Loop thread only. */
 #include "broker/features/tiering/tiering.h"
 
 #include "broker/core/broker.h"
@@ -10,7 +11,7 @@
 #include <stdlib.h>
 
 enum {
-    /* Of one queue. */
+    /* The most runs of packed messages that are read ahead for one queue. */
     AHEAD_RUNS_MAX = LIMITS_PICK(32, 8),
     AHEAD_SIZE_MAX = LIMITS_PICK(16, 4) * PACK_BLOCK_TARGET,
     NEIGHBOURS_SIZE = 4 * PACK_BLOCK_TARGET,
@@ -18,7 +19,7 @@ enum {
 
 struct held_entries {
     struct map_node node;
-    uint64_t key[2]; /* The pack, and the block's place in it. */
+    uint64_t key[2]; /* The pack's id, and the block's offset in the pack. */
     enum status status;
     struct buf entries;
 };
@@ -26,7 +27,8 @@ struct held_entries {
 struct block_fetch {
     struct map held;
     size_t size;
-    struct pack_run wanted; /* pack_id 0: none. */
+    /* The run whose block is to be loaded next; its pack_id is 0 if there is none. */
+    struct pack_run wanted;
     struct pack_wait wait;
     struct broker *broker;
     void (*done)(struct broker *broker, void *context);
@@ -68,7 +70,9 @@ enum status block_fetch_entries(void *context, struct index_scope *scope,
 static void take(struct block_fetch *fetch, enum status status, struct slice block)
 {
     const struct pack_run *run = &fetch->wanted;
-    if (status != STATUS_NOT_FOUND) { // Then the next attempt finds another pack, or none.
+    // Keep nothing if the pack is gone; the next attempt finds the messages in another pack, or not
+    // at all.
+    if (status != STATUS_NOT_FOUND) {
         struct held_entries *held = mem_zalloc(sizeof *held);
         held->key[0] = run->pack_id;
         held->key[1] = run->block.at;
@@ -136,8 +140,9 @@ struct ahead {
     int64_t offset;
 };
 
-/* A consumer that begins on many queues asks for them one after the other, and each first block
- * would cost it a round trip. Those of the following queues lie right behind this one. */
+/* Prefetches the first blocks of the topic's next queues, which lie right after this block in the
+ * pack. A consumer that begins on many queues asks for them one after the other, and would
+ * otherwise wait a round trip for each. */
 static void prefetch_neighbours(struct broker *broker, const struct pack_run *run)
 {
     struct pack_cache *cache = broker->pack_cache;
@@ -149,7 +154,8 @@ static void prefetch_neighbours(struct broker *broker, const struct pack_run *ru
         pack_prefetch(cache, run->pack_id, held->pack.head);
         return;
     }
-    struct buf blocks = {0}; // A prefetch may evict the head.
+    // Collect the blocks before prefetching any, because a prefetch may evict the pack's head.
+    struct buf blocks = {0};
     int32_t queue_id = run->queue_id;
     bool valid = pack_head_read(bytes, &head);
     for (uint32_t i = 0; valid && i < head.run_count && pack_head_run(&head, i, &other) &&
@@ -167,8 +173,8 @@ static void prefetch_neighbours(struct broker *broker, const struct pack_run *ru
     buf_close(&blocks);
 }
 
-/* Nobody waits for it. The queues of a topic share half of the cache, or the first ones would push
- * out what the others are about to read. */
+/* Prefetches a queue's next blocks in the background. The queues of a topic share half of the cache
+ * equally, so that the first ones do not evict what the others are about to read. */
 static bool attempt_ahead(struct broker *broker, void *context)
 {
     const struct ahead *ahead = context;

@@ -7,7 +7,8 @@ static void on_block(struct pack_wait *wait, enum status status, struct slice bl
 {
     struct block_read *read = CONTAINER_OF(wait, struct block_read, wait);
     if (status == STATUS_NOT_FOUND) {
-        block_read_start(read->broker, read); // The run has moved to another pack, or is gone.
+        // The pack is gone, so look up the offset again: a rewrite may have moved the message.
+        block_read_start(read->broker, read);
     } else {
         read->done(read->broker, read, status, block);
     }
@@ -27,7 +28,8 @@ static bool attempt_block(struct broker *broker, void *context)
     if (store_missed(broker)) {
         return false;
     }
-    if (status == STATUS_OK) { // A gap has no pack.
+    // For a gap in the queue's offsets, pack_id is 0, and the fetch returns STATUS_NOT_FOUND.
+    if (status == STATUS_OK) {
         status =
             pack_fetch(broker->pack_cache, read->run.pack_id, read->run.block, &read->wait, &block);
     }

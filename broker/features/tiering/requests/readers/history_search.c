@@ -1,5 +1,5 @@
-/* A search through the key indexes of packs. Each step needs one range of one pack, so it advances
- * whatever the cache evicts. */
+/* Searches the key indexes of history packs. Each step needs only one range of one pack, so the
+ * search advances whatever the cache evicts. */
 #include "broker/core/broker.h"
 #include "broker/features/tiering/requests/readers/history_reader.h"
 #include "broker/features/tiering/state/packs.h"
@@ -8,10 +8,11 @@
 #include <stdlib.h>
 
 enum {
-    KEY_SEARCH_MS = 2500, /* Clients wait 3 s or more. */
+    /* The time limit of a search by key, below the 3 s or more that clients wait. */
+    KEY_SEARCH_MS = 2500,
     HEADS_AHEAD = 4,
     PACKS_LISTED_MAX = 4096,
-    /* Without waiting for anything, a search does no more than this and counts as incomplete. */
+    /* The most steps that a search takes without waiting for a read. It then ends as incomplete. */
     STEPS_MAX = 64 * 1024,
 };
 
@@ -24,28 +25,32 @@ struct listed_pack {
 };
 
 struct hit {
-    uint64_t topic_id; /* 0: it does not count. */
+    uint64_t topic_id; /* The topic of the matching message; 0: the match is ruled out. */
     int32_t queue_id;
     uint32_t run;
-    int64_t offset; /* Before STEP_RUNS, the ordinal in its run. */
+    /* The message's queue offset. Until STEP_RUNS, it is the message's index within its run. */
+    int64_t offset;
 };
 
 struct searching {
     struct broker *broker;
     struct history_search *search;
     uint64_t hash;
-    uint64_t deadline_ms; /* 0: none. */
+    uint64_t deadline_ms; /* The monotonic time at which the search gives up; 0: no limit. */
     enum search_step step;
-    enum status failure; /* The first. */
+    enum status failure; /* The search's first failure, or STATUS_OK. */
     bool waiting;
     bool running;
-    struct buf packs; /* struct listed_pack, the next one last. */
+    struct buf packs; /* The packs left to search, as a stack of struct listed_pack. */
     struct listed_pack pack;
-    struct buf pages; /* struct pack_range, the next one last. */
+    /* The key pages left to read in the current pack, as a stack of struct pack_range. */
+    struct buf pages;
     struct buf hits;
     size_t next_hit;
-    struct buf visited; /* Positions: two packs may have a message while one is rewritten. */
-    uint64_t last_id;   /* Of the packs that were listed. */
+    /* The positions of the messages already visited, since two packs may have the same message
+     * during a rewrite. */
+    struct buf visited;
+    uint64_t last_id; /* The highest pack id that list_packs() has considered. */
     struct pack_wait wait;
     struct block_read read;
 };
@@ -65,7 +70,7 @@ static bool pop_last(struct buf *items, void *item, size_t size)
 static void fail(struct searching *searching, enum status status)
 {
     searching->failure = searching->failure == STATUS_OK ? status : searching->failure;
-    // A corrupt pack hides only its own messages.
+    // A corrupt pack hides only its own messages, so the search goes on with the next pack.
     searching->step = status == STATUS_HISTORY_CORRUPT ? STEP_PACK : STEP_OVER;
 }
 
@@ -90,7 +95,8 @@ static int pack_compare(const void *left, const void *right)
     return a->id < b->id ? -1 : a->id > b->id;
 }
 
-/* Those that were recorded since the last call: a rewrite may have moved the message there. */
+/* Queues the packs that may have the message and were recorded since the last call. It is called
+ * again at the end, because a rewrite may have moved the message to a new pack. */
 static void list_packs(struct searching *searching)
 {
     size_t count;
@@ -252,7 +258,8 @@ static void on_block(struct broker *broker, struct block_read *read, enum status
         status = STATUS_HISTORY_CORRUPT;
     }
     if (status == STATUS_OK && entry.position < searching->search->floor) {
-        searching->step = STEP_PACK; // Its further hits are older still.
+        // Go on to the next pack, since this pack's remaining matches are older still.
+        searching->step = STEP_PACK;
     } else if (status == STATUS_OK && is_wanted(searching, &entry, message)) {
         buf_put_le64(&searching->visited, entry.position);
         if (!searching->search->visit(broker, searching->search, message)) {
@@ -301,7 +308,8 @@ static void finish(struct searching *searching)
 static void run(struct searching *searching)
 {
     if (searching->running) {
-        return; // A read has ended within the loop below.
+        // A read has completed synchronously inside the loop below, which goes on by itself.
+        return;
     }
     searching->running = true;
     for (uint32_t steps = 0; !searching->waiting && searching->step != STEP_OVER; steps++) {

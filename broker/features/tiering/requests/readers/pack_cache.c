@@ -11,13 +11,13 @@
 enum {
     LOADS_MAX = LIMITS_PICK(4096, 256),
     PREFETCHES_MAX = LOADS_MAX / 2,
-    /* Ranges that wait for a reader and lie next to each other share a request. */
+    /* The most adjacent ranges that share one request to the archive. */
     TRANSFER_RANGES_MAX = LIMITS_PICK(256, 4),
     TRANSFER_SIZE_MAX = 4 * PACK_BLOCK_TARGET,
     TRANSFER_GAP_MAX = ARCHIVE_CHUNK_SIZE,
     WAITING_SIZE_MAX = LIMITS_PICK(64 * 1024, 512) * 1024,
     FAILURE_KEPT_MS = 1000,
-    IDLE_MS = 5000, /* Unused for so long, a range may make room for a prefetch. */
+    IDLE_MS = 5000, /* A range that has been unused for this long may be evicted for a prefetch. */
 };
 
 enum range_state { RANGE_LOADING, RANGE_READY, RANGE_FAILED };
@@ -31,20 +31,27 @@ struct range_key {
 struct cached_range {
     struct map_node node;
     struct range_key key;
-    struct list link; /* In `loading`, or in `idle` unless it is being handed out. */
+    /* Links the range into the cache's `loading` or `idle` list; unlinked while its waiters are
+     * called. */
+    struct list link;
     struct pack_cache *cache;
     enum range_state state;
     enum status failure;
     struct pack_range range;
-    uint64_t used_ms; /* Monotonic; 0: its reader has finished. If it has failed: when. */
+    /* The monotonic time of the range's last use, or of its failure; 0: its reader has finished
+     * with it. */
+    uint64_t used_ms;
     struct list waits;
     struct buf bytes;
-    struct list queued; /* In `wanted` or `foreseen` until its transfer begins. */
+    /* Links the range into the cache's `wanted` or `foreseen` list until its request to the archive
+     * begins. */
+    struct list queued;
     uint64_t lineage;
     uint32_t pack_size;
 };
 
-/* One request to the archive. Its job owns the `bytes` and the `failure` of its ranges. */
+/* One request to the archive. While it runs, it owns the `bytes` and the `failure` of its
+ * ranges. */
 struct transfer {
     struct archive_job job;
     struct pack_cache *cache;
@@ -57,16 +64,17 @@ struct transfer {
 struct pack_cache {
     struct broker *broker;
     struct map ranges;
-    struct list idle; /* Least recently used first. */
+    struct list idle; /* The ranges that have finished loading, least recently used first. */
     struct list loading;
-    struct list wanted;   /* Loads of the archive that somebody waits for. They go first. */
-    struct list foreseen; /* The others. */
+    /* The queued archive loads that a request waits for. They start before any prefetch. */
+    struct list wanted;
+    struct list foreseen; /* The queued archive loads that are only prefetches. */
     size_t transfer_count;
     size_t load_count;
     size_t loading_size;
     size_t waiting_size;
-    uint64_t
-        down_ms; /* Monotonic: the archive's last failure, unless a read has succeeded since. */
+    /* The monotonic time of the archive's last failure; 0 if a read has succeeded since. */
+    uint64_t down_ms;
     uint64_t logged_ms;
     struct pack_cache_counters counters;
 };
@@ -182,7 +190,9 @@ static enum status run_transfer(struct archive_job *job, struct archive *archive
                 slice_of(bytes.data + (range.at - transfer->span.offset), range.size);
             cached->failure = pack_object_check(&job->call, transfer->name, range, own);
             buf_put_slice(&cached->bytes, own);
-        } else if (status == STATUS_CORRUPT && transfer->count > 1) { // Perhaps only its neighbour.
+            // Read this range alone, since the corruption may be only in a neighboring range of the
+            // request.
+        } else if (status == STATUS_CORRUPT && transfer->count > 1) {
             cached->failure = pack_object_read(archive, &job->call, transfer->name,
                                                cached->pack_size, range, &cached->bytes);
         }
@@ -235,7 +245,8 @@ static void on_transferred(struct archive_job *job, enum status outcome)
     }
     free(transfer);
     cache->transfer_count--;
-    // After a failure, the whole backlog would time out one request after the other.
+    // After a failure, fail all queued loads at once. Otherwise they would time out one request
+    // after the other.
     for (struct cached_range *cached;
          (!ran || cache->down_ms != 0) && (cached = next_queued(cache)) != NULL;) {
         list_remove(&cached->queued);
@@ -244,7 +255,7 @@ static void on_transferred(struct archive_job *job, enum status outcome)
     pack_cache_start(cache);
 }
 
-/* Adds the range if it lies next to those that the transfer has. */
+/* Adds the range to the archive request if it lies next to the request's other ranges. */
 static bool transfer_takes(struct transfer *transfer, struct cached_range *cached)
 {
     struct archive_range *span = &transfer->span;
@@ -277,7 +288,8 @@ static void gather(struct transfer *transfer, struct list *queue)
 void pack_cache_start(struct pack_cache *cache)
 {
     const struct broker *broker = cache->broker;
-    // Some readers are kept for clients that wait.
+    // Prefetches use only three quarters of the archive's readers, to keep some for clients that
+    // wait.
     while (next_queued(cache) != NULL &&
            cache->transfer_count <
                (list_empty(&cache->wanted) ? ARCHIVE_READERS * 3 / 4 : ARCHIVE_READERS)) {
@@ -350,7 +362,7 @@ bool pack_cached(struct pack_cache *cache, uint64_t pack_id, struct pack_range r
     return true;
 }
 
-/* STATUS_OK if a load of this pack may begin. */
+/* Returns STATUS_OK if a load from this pack may begin, and otherwise the reason why not. */
 static enum status may_load(const struct pack_cache *cache, const struct held_pack *held)
 {
     const struct broker *broker = cache->broker;

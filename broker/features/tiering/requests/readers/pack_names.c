@@ -11,7 +11,7 @@ void pack_folder(uint64_t lineage, const char *group, char name[PACK_NAME_SIZE])
     int size = snprintf(name, PACK_NAME_SIZE, "%016" PRIx64 "/%s/history/", lineage, group);
     ASSERT(size + HEX_DIGITS < PACK_NAME_SIZE);
     for (char *at = name; (at = strpbrk(at, "%|@")) != NULL;) {
-        *at = '_'; // A group's name may have them, and an object's may not.
+        *at = '_'; // A group's name may contain these characters, but an object's name may not.
     }
 }
 

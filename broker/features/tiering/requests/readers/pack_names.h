@@ -1,5 +1,6 @@
-/* Packs as objects of the archive: `<lineage>/<broker group>/history/<id>`, with both numbers as 16
- * hex digits. Any thread. */
+/* Names and reads packs as objects of the archive. The name is `<lineage>/<broker
+ * group>/history/<id>`, where the lineage is the backup's id, and both numbers have 16 hex digits.
+ * Any thread. */
 #ifndef BROKER_FEATURES_TIERING_REQUESTS_READERS_PACK_NAMES_H
 #define BROKER_FEATURES_TIERING_REQUESTS_READERS_PACK_NAMES_H
 
@@ -8,10 +9,11 @@
 
 enum { PACK_NAME_SIZE = 320 };
 
-/* With the last slash. */
+/* Writes the name of the archive folder that holds a group's packs, including the final slash. */
 void pack_folder(uint64_t lineage, const char *group, char name[PACK_NAME_SIZE]);
 void pack_name(uint64_t lineage, const char *group, uint64_t id, char name[PACK_NAME_SIZE]);
-/* The id in what follows the folder; false if that is no pack's name. */
+/* Parses a pack's id from the part of an object's name after the folder. Returns false if that is
+ * not a pack's name. */
 bool pack_name_parse(const char *rest, uint64_t *id);
 
 static inline struct archive_range pack_archive_range(struct pack_range range, uint32_t pack_size)
@@ -19,11 +21,13 @@ static inline struct archive_range pack_archive_range(struct pack_range range, u
     return (struct archive_range){range.at, range.size, pack_size};
 }
 
-/* Errors: STATUS_CORRUPT, with a reason. */
+/* Checks a range of a pack against its checksum. Errors: STATUS_CORRUPT, explained in
+ * call->error. */
 WARN_UNUSED enum status pack_object_check(struct object_call *call, const char *name,
                                           struct pack_range range, struct slice bytes);
 
-/* Appends a range, or nothing. Blocks. Errors as archive_read(), always with a reason. */
+/* Reads and verifies a range of an archived pack, and appends it to `out`; it appends nothing on an
+ * error. Blocks. Errors: those of archive_read(), always explained in call->error. */
 WARN_UNUSED enum status pack_object_read(struct archive *archive, struct object_call *call,
                                          const char *name, uint32_t pack_size,
                                          struct pack_range range, struct buf *out);
