@@ -162,10 +162,16 @@ static enum status check_place(struct final_upload *upload, struct archive *arch
     struct signature signature;
     struct rivals rivals = {.known = &upload->known};
     enum status status = signature_get(archive, call, upload->place.lineage, &signature);
-    status = status == STATUS_OK ? rivals_look(archive, call, &upload->place, &rivals) : status;
-    return status == STATUS_OK && rivals_exist(&rivals, term_of, upload)
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = rivals_look(archive, call, &upload->place, &rivals);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return rivals_exist(&rivals, term_of, upload)
                ? object_fail(call, STATUS_STALE, "the backup holds entries that this replica lacks")
-               : status;
+               : STATUS_OK;
 }
 
 /* Uploads the planned entries, and then the statement of how far the backup is complete. Advances

@@ -224,7 +224,8 @@ enum status backup_remove_lineage(struct archive *archive, struct object_call *c
                                   const struct backup_place *place)
 {
     enum status status = backup_remove(archive, call, backup_prefix(place, "").text, NULL, NULL);
-    return status == STATUS_OK
-               ? backup_remove(archive, call, signatures_prefix(place->lineage).text, NULL, NULL)
-               : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return backup_remove(archive, call, signatures_prefix(place->lineage).text, NULL, NULL);
 }

@@ -94,7 +94,9 @@ static enum status survey(struct task *task, struct archive *archive, struct obj
     sweep->rivals = (struct rivals){.known = &task->known};
     enum status status = signatures_survey(archive, call, task->place.lineage, &sweep->rivals,
                                            &sweep->forgotten_signatures);
-    status = status == STATUS_OK ? check_signature(task, archive, call) : status;
+    if (status == STATUS_OK) {
+        status = check_signature(task, archive, call);
+    }
     sweep->inventory = (struct inventory){.on_log = on_log, .context = task};
     sweep->spot.seen = 0;
     if (status == STATUS_OK) {

@@ -89,9 +89,14 @@ enum cli_exit data_root_open(struct data_root *root, struct cli *cli, const char
                         errno == EWOULDBLOCK ? "another process uses it" : strerror(errno));
     }
     code = visit(root, false);
-    code = code == CLI_OK ? visit(root, true) : code;
-    return code == CLI_OK ? checked(root, tree_make(path_of(root, "", RESTORING_MARK, name)))
-                          : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = visit(root, true);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return checked(root, tree_make(path_of(root, "", RESTORING_MARK, name)));
 }
 
 enum cli_exit data_root_begin(struct data_root *root, const char *group, char path[GROUP_PATH_SIZE])

@@ -7,6 +7,7 @@
 #include "common/base/config_syntax.h"
 #include "common/base/crc32c.h"
 #include "common/base/lineage.h"
+#include "common/base/scoped.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -48,7 +49,9 @@ static enum cli_exit add_group(struct backup_source *source, struct restore_plan
     struct planned_group *group = &plan->groups[plan->count++];
     enum cli_exit code = source_fail(source, signature->place.group.text,
                                      source_open_log(source, signature, &group->log));
-    code = code == CLI_OK ? source_find_point(source, &group->log, &group->point) : code;
+    if (code == CLI_OK) {
+        code = source_find_point(source, &group->log, &group->point);
+    }
     group->complete_ms = source_complete_ms(source, &group->log, &group->point);
     return code;
 }
@@ -68,8 +71,9 @@ static enum cli_exit read_topology(struct backup_source *source, const struct pl
 {
     struct restored_state state;
     enum status status = restored_state_open(&state, &record->log, &record->point, NULL);
-    status =
-        status == STATUS_OK ? recorded_topology(state.machine, &source->call, topology) : status;
+    if (status == STATUS_OK) {
+        status = recorded_topology(state.machine, &source->call, topology);
+    }
     restored_state_close(&state);
     return source_fail(source, METADATA_GROUP, status);
 }
@@ -141,26 +145,39 @@ static enum cli_exit check_skip(struct backup_source *source, const struct topol
     return CLI_OK;
 }
 
-static enum cli_exit add_groups(struct backup_source *source, struct restore_plan *plan)
+/* Adds the metadata group unless --skip names it, and reads the topology from its backup. */
+static enum cli_exit add_metadata_group(struct backup_source *source, struct restore_plan *plan,
+                                        struct topology *topology)
 {
-    struct topology *topology = topology_copy(NULL);
-    enum cli_exit code = CLI_OK;
-    source_open_logs(source);
-    plan->groups = mem_zalloc(source->count * sizeof *plan->groups);
-    for (size_t i = 0; i < source->count && !list_has(source->options->skip, METADATA_GROUP); i++) {
+    if (list_has(source->options->skip, METADATA_GROUP)) {
+        return CLI_OK;
+    }
+    for (size_t i = 0; i < source->count; i++) {
         if (strcmp(source->signatures[i].place.group.text, METADATA_GROUP) == 0) {
-            code = add_group(source, plan, &source->signatures[i]);
-            code = code == CLI_OK ? read_topology(source, &plan->groups[0], topology) : code;
+            enum cli_exit code = add_group(source, plan, &source->signatures[i]);
+            return code == CLI_OK ? read_topology(source, &plan->groups[0], topology) : code;
         }
     }
-    if (code == CLI_OK && plan->count == 0 && source->signatures[0].cluster_id != 0 &&
-        !list_has(source->options->skip, METADATA_GROUP)) {
-        code = cli_fail(source->cli, CLI_FAILED,
+    if (source->signatures[0].cluster_id != 0) {
+        return cli_fail(source->cli, CLI_FAILED,
                         "there is no backup of " METADATA_GROUP ", so broker groups may be missing "
                         "unnoticed; --skip " METADATA_GROUP " restores the others" STRAY_HINT);
     }
-    code = code == CLI_OK ? check_skip(source, topology) : code;
-    code = code == CLI_OK ? add_broker_groups(source, plan, topology) : code;
+    return CLI_OK;
+}
+
+static enum cli_exit add_groups(struct backup_source *source, struct restore_plan *plan)
+{
+    struct topology *topology = topology_copy(NULL);
+    source_open_logs(source);
+    plan->groups = mem_zalloc(source->count * sizeof *plan->groups);
+    enum cli_exit code = add_metadata_group(source, plan, topology);
+    if (code == CLI_OK) {
+        code = check_skip(source, topology);
+    }
+    if (code == CLI_OK) {
+        code = add_broker_groups(source, plan, topology);
+    }
     free(topology);
     return code == CLI_OK && plan->count == 0
                ? cli_fail(source->cli, CLI_FAILED, "no group is left to restore")
@@ -273,14 +290,22 @@ enum cli_exit restore_plan_make(struct backup_source *source, struct restore_pla
     }
     // Keep a list of all backups, because source_choose() drops the unchosen ones.
     size_t count = source->count;
-    struct signature *backups = mem_zalloc((count + 1) * sizeof *backups);
-    memcpy(backups, source->signatures, count * sizeof *backups);
+    SCOPED(buf_close) struct buf backups = {0};
+    buf_put(&backups, source->signatures, count * sizeof *source->signatures);
     uint64_t known = 0;
     enum cli_exit code = point == NULL ? CLI_OK : read_point(source, plan);
-    code = code == CLI_OK ? source_choose(source) : code;
-    code = code == CLI_OK ? add_groups(source, plan) : code;
-    code = code == CLI_OK ? find_successors(source, backups, count, plan, &known) : code;
-    free(backups);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = source_choose(source);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = add_groups(source, plan);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = find_successors(source, (const void *)backups.data, count, plan, &known);
     if (code != CLI_OK) {
         return code;
     }

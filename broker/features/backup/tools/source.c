@@ -110,8 +110,9 @@ static enum cli_exit open_archive(struct backup_source *source)
         return cli_fail(source->cli, CLI_FAILED, "%s has no archiveUrl", path);
     }
     enum status status = archive_open(options, &source->call, &source->archive);
-    status =
-        status == STATUS_OK ? object_store_check_files(&options->store, &source->call) : status;
+    if (status == STATUS_OK) {
+        status = object_store_check_files(&options->store, &source->call);
+    }
     if (status != STATUS_OK) {
         return source_fail(source, path, status);
     }

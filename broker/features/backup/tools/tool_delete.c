@@ -4,6 +4,7 @@
 #include "broker/features/backup/tools/source.h"
 #include "broker/features/tiering/state/packs.h"
 #include "common/base/clock.h"
+#include "common/base/scoped.h"
 
 /* A backup that was written within this many upload intervals counts as still in use. */
 enum { ALIVE_INTERVALS = 3 };
@@ -42,29 +43,28 @@ static size_t count_borrowed(const struct backup_source *source, const struct ma
  * delete. A restored group reads packs from its earlier backups until it has copied them. */
 static enum cli_exit check_descendant(struct backup_source *source, const struct signature *other)
 {
-    struct archived_log log;
+    SCOPED(buf_close) struct buf path = {0};
+    SCOPED(archived_log_close) struct archived_log log = {0};
+    SCOPED(restored_state_close) struct restored_state state = {0};
     struct restore_point point;
-    struct restored_state state = {0};
-    struct buf path = {0};
     buf_printf(&path, "%s/store", source->work);
     enum status status = archived_log_open(&log, source->archive, &source->call, other);
-    status = status == STATUS_OK ? restore_point_find(&log, RESTORE_NEWEST, &point) : status;
-    status =
-        status == STATUS_OK ? restored_state_open(&state, &log, &point, buf_text(&path)) : status;
-    enum cli_exit code = CLI_OK;
-    if (status != STATUS_OK || count_borrowed(source, state.machine) > 0) {
-        code = cli_fail(
-            source->cli, CLI_FAILED,
-            "the backup %s of %s %s%s; wait until its cluster has copied that, or delete "
-            "it first",
-            id_text(other->place.lineage).text, other->place.group.text,
-            status == STATUS_OK ? "needs history from there" : "may need history from there: ",
-            status == STATUS_OK ? "" : source->call.error);
+    if (status == STATUS_OK) {
+        status = restore_point_find(&log, RESTORE_NEWEST, &point);
     }
-    restored_state_close(&state);
-    archived_log_close(&log);
-    buf_close(&path);
-    return code;
+    if (status == STATUS_OK) {
+        status = restored_state_open(&state, &log, &point, buf_text(&path));
+    }
+    if (status == STATUS_OK && count_borrowed(source, state.machine) == 0) {
+        return CLI_OK;
+    }
+    return cli_fail(source->cli, CLI_FAILED,
+                    "the backup %s of %s %s%s; wait until its cluster has copied that, or delete "
+                    "it first",
+                    id_text(other->place.lineage).text, other->place.group.text,
+                    status == STATUS_OK ? "needs history from there"
+                                        : "may need history from there: ",
+                    status == STATUS_OK ? "" : source->call.error);
 }
 
 /* Asks the running cluster whether it uses the backups to delete, because the archive alone cannot
@@ -124,16 +124,21 @@ static enum cli_exit check_unused(struct backup_source *source, size_t all, cons
 {
     uint64_t newest_ms;
     enum cli_exit code = source_print(source, &newest_ms);
+    if (code != CLI_OK) {
+        return code;
+    }
     uint64_t alive_ms = ALIVE_INTERVALS * source->settings.archive.interval_ms;
-    if (code == CLI_OK && clock_wall_ms(clock_system()) < newest_ms + alive_ms) {
+    if (clock_wall_ms(clock_system()) < newest_ms + alive_ms) {
         return cli_fail(source->cli, CLI_FAILED,
                         "%s is still being written; stop its cluster first", id);
     }
-    code = code == CLI_OK ? source_make_work(source) : code;
+    code = source_make_work(source);
     for (size_t i = source->count; i < all && code == CLI_OK; i++) {
         const struct signature *other = &source->signatures[i];
         code = may_descend(source, other) ? check_descendant(source, other) : CLI_OK;
-        code = code == CLI_OK ? check_misfiled(source, all, other) : code;
+        if (code == CLI_OK) {
+            code = check_misfiled(source, all, other);
+        }
     }
     return code;
 }
@@ -143,11 +148,17 @@ static enum cli_exit remove_named(struct backup_source *source, const char *id)
     size_t all = source->count;
     source_select(source, id);
     enum cli_exit code = source->options->offline ? CLI_OK : check_not_running(source);
-    if (code == CLI_OK && source->count == 0) {
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (source->count == 0) {
         return cli_fail(source->cli, CLI_NOT_FOUND, "the archive has no cluster or backup %s", id);
     }
-    code = code == CLI_OK ? check_unused(source, all, id) : code;
-    if (code == CLI_OK && (source->cli->dry_run || !source->options->yes)) {
+    code = check_unused(source, all, id);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (source->cli->dry_run || !source->options->yes) {
         return cli_fail(
             source->cli, source->cli->dry_run ? CLI_OK : CLI_FAILED,
             "nothing was deleted; --yes-lose-data does it. Make sure that its cluster is "

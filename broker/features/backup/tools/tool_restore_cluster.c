@@ -6,6 +6,7 @@
 #include "broker/features/backup/tools/live_group.h"
 #include "broker/host/rules/replica_plan.h"
 #include "common/base/clock.h"
+#include "common/base/scoped.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -192,7 +193,9 @@ static enum cli_exit restore_node(struct backup_source *source, const struct res
         code = group == NULL ? CLI_OK : restore_group(source, &root, &restore, group, rows);
     }
     const struct restored_from mark = {epoch_of(plan->term), source->signatures[0].cluster_id};
-    code = code == CLI_OK ? data_root_finish(&root, mark) : code;
+    if (code == CLI_OK) {
+        code = data_root_finish(&root, mark);
+    }
     if (code == CLI_OK) {
         output_rows(source->cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
     } else if (begun) {
@@ -257,15 +260,21 @@ static enum cli_exit carry_out(struct backup_source *source, struct restore_plan
     return code;
 }
 
+static enum cli_exit plan_and_carry_out(struct backup_source *source)
+{
+    SCOPED(restore_plan_close) struct restore_plan plan = {0};
+    enum cli_exit code = restore_plan_make(source, &plan);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return carry_out(source, &plan);
+}
+
 enum cli_exit tool_restore_cluster(struct cli *cli, const struct archive_tool_options *options,
                                    char **arguments)
 {
     struct backup_source *source;
-    struct restore_plan plan = {0};
     enum cli_exit code = source_begin(cli, options, &source);
     (void)arguments;
-    code = code == CLI_OK ? restore_plan_make(source, &plan) : code;
-    code = code == CLI_OK ? carry_out(source, &plan) : code;
-    restore_plan_close(&plan);
-    return source_end(source, code);
+    return source_end(source, code == CLI_OK ? plan_and_carry_out(source) : code);
 }

@@ -82,7 +82,9 @@ static enum status find_deletion(struct topic_restore *restore, struct topic_par
     uint64_t oldest_ms = inventory_oldest(&log->inventory)->name.time_ms;
     uint64_t from_ms = deleted_ms > oldest_ms + DELETION_MS ? deleted_ms - DELETION_MS : oldest_ms;
     enum status status = restore_point_find(log, from_ms, &part->point);
-    status = status == STATUS_OK ? open_state(restore, part) : status;
+    if (status == STATUS_OK) {
+        status = open_state(restore, part);
+    }
     if (status == STATUS_OK) {
         uint64_t last = inventory_run_of(&log->inventory, part->point.index)->last;
         status = archived_log_walk(log, part->point.index + 1, last, on_entry, &search);
@@ -120,7 +122,9 @@ static enum cli_exit go_before_deletion(struct topic_restore *restore, struct to
     enum status status = find_deletion(restore, part, deleted_ms, &index);
     if (status == STATUS_OK && index != 0) {
         status = restore_point_find_up_to(log, RESTORE_NEWEST, index - 1, &part->point);
-        status = status == STATUS_OK ? open_state(restore, part) : status;
+        if (status == STATUS_OK) {
+            status = open_state(restore, part);
+        }
     }
     if (status == STATUS_OK && part->topic == NULL) {
         return cli_fail(restore->source->cli, CLI_OK,
@@ -183,7 +187,9 @@ static enum cli_exit resume_part(struct topic_restore *restore, struct topic_par
     part->begun = part->marked = true;
     part->published = !restore_mark_is_filling(
         topic_attribute(&place_of(restore, group)->config, ATTRIBUTE_RESTORE));
-    status = status == STATUS_OK ? open_state(restore, part) : status;
+    if (status == STATUS_OK) {
+        status = open_state(restore, part);
+    }
     if (status == STATUS_OK) {
         cli_fail(source->cli, CLI_OK, "%s: continuing the restore of the state at %s", group,
                  time_text(part->point.time_ms).text);
@@ -205,8 +211,14 @@ static enum cli_exit find_part(struct topic_restore *restore, const struct signa
         return resume_part(restore, part, begun_index);
     }
     code = running_cluster_check(&restore->running, source, &part->log);
-    code = code == CLI_OK ? source_find_point(source, &part->log, &part->point) : code;
-    return code == CLI_OK ? source_fail(source, group, open_state(restore, part)) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = source_find_point(source, &part->log, &part->point);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return source_fail(source, group, open_state(restore, part));
 }
 
 static size_t count_found(const struct topic_restore *restore)
@@ -455,6 +467,69 @@ static enum cli_exit check_options(struct cli *cli, const struct archive_tool_op
                : CLI_OK;
 }
 
+/* Has the running cluster upload its newest changes, and then chooses the backups to read. */
+static enum cli_exit choose_backups(struct topic_restore *restore)
+{
+    struct backup_source *source = restore->source;
+    running_cluster_flush(&restore->running, source, &restore->places.brokers);
+    enum cli_exit code = source_list(source);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = source_choose(source);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return running_cluster_match(&restore->running, source);
+}
+
+/* Finds each part of the topic and its target group, and checks that the archive has its packs. */
+static enum cli_exit prepare_parts(struct topic_restore *restore)
+{
+    enum cli_exit code = source_make_work(restore->source);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = find_parts(restore);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = find_targets(restore);
+    for (size_t i = 0; i < restore->count && code == CLI_OK; i++) {
+        const struct topic_part *part = &restore->parts[i];
+        code = part->topic == NULL ? CLI_OK : topic_part_check(restore->source, part);
+    }
+    return code;
+}
+
+static enum cli_exit restore_topic(struct topic_restore *restore)
+{
+    struct cli *cli = restore->source->cli;
+    const struct archive_tool_options *options = restore->source->options;
+    enum cli_exit code = topic_places_open(cli, options->as, options->into, &restore->places);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = check_new(restore);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = choose_backups(restore);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = prepare_parts(restore);
+    if (code != CLI_OK) {
+        return code;
+    }
+    // Check the new topic's name again, since reading the backups may have taken long.
+    code = check_new(restore);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return cli->dry_run ? preview_parts(restore) : copy_parts(restore);
+}
+
 enum cli_exit tool_restore_topic(struct cli *cli, const struct archive_tool_options *options,
                                  char **arguments)
 {
@@ -464,26 +539,8 @@ enum cli_exit tool_restore_topic(struct cli *cli, const struct archive_tool_opti
         return code;
     }
     code = source_prepare(cli, options, &restore.source);
-    code =
-        code == CLI_OK ? topic_places_open(cli, options->as, options->into, &restore.places) : code;
-    code = code == CLI_OK ? check_new(&restore) : code;
     if (code == CLI_OK) {
-        running_cluster_flush(&restore.running, restore.source, &restore.places.brokers);
-        code = source_list(restore.source);
-    }
-    code = code == CLI_OK ? source_choose(restore.source) : code;
-    code = code == CLI_OK ? running_cluster_match(&restore.running, restore.source) : code;
-    code = code == CLI_OK ? source_make_work(restore.source) : code;
-    code = code == CLI_OK ? find_parts(&restore) : code;
-    code = code == CLI_OK ? find_targets(&restore) : code;
-    for (size_t i = 0; i < restore.count && code == CLI_OK; i++) {
-        const struct topic_part *part = &restore.parts[i];
-        code = part->topic == NULL ? CLI_OK : topic_part_check(restore.source, part);
-    }
-    // Check the new topic's name again, since reading the backups may have taken long.
-    code = code == CLI_OK ? check_new(&restore) : code;
-    if (code == CLI_OK) {
-        code = cli->dry_run ? preview_parts(&restore) : copy_parts(&restore);
+        code = restore_topic(&restore);
     }
     for (size_t i = 0; i < restore.count; i++) {
         restored_state_close(&restore.parts[i].state);

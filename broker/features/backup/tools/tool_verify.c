@@ -203,6 +203,27 @@ static enum status restore_on_trial(struct verification *verification)
     return note(verification, status);
 }
 
+static enum status read_backup(struct verification *verification, const struct signature *signature)
+{
+    struct backup_source *source = verification->source;
+    enum status status =
+        archived_log_open(&verification->log, source->archive, &source->call, signature);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    // Restore on trial first, while the chosen checkpoint is still the newest and so cannot have
+    // expired.
+    status = restore_on_trial(verification);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = read_checkpoints(verification);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return read_log(verification);
+}
+
 static enum cli_exit verify_group(struct backup_source *source, const struct signature *signature,
                                   struct topology *topology, json_t *rows, uint64_t *fault_count)
 {
@@ -213,13 +234,7 @@ static enum cli_exit verify_group(struct backup_source *source, const struct sig
     verification.row =
         json_pack("{s:o, s:s, s:o}", "group", json_slice(name_slice(&signature->place.group)),
                   "backup", id_text(signature->place.lineage).text, "faults", verification.faults);
-    enum status status =
-        archived_log_open(&verification.log, source->archive, &source->call, signature);
-    // Restore on trial first, while the chosen checkpoint is still the newest and so cannot have
-    // expired.
-    status = status == STATUS_OK ? restore_on_trial(&verification) : status;
-    status = status == STATUS_OK ? read_checkpoints(&verification) : status;
-    status = status == STATUS_OK ? read_log(&verification) : status;
+    enum status status = read_backup(&verification, signature);
     json_object_update_new(verification.row,
                            json_pack("{s:I, s:I}", "objects", (json_int_t)verification.objects,
                                      "faultCount", (json_int_t)verification.fault_count));
@@ -292,32 +307,44 @@ static enum cli_exit verify_groups(struct backup_source *source, json_t *rows,
     return code;
 }
 
+static enum cli_exit verify_chosen(struct backup_source *source)
+{
+    struct cli *cli = source->cli;
+    json_auto_t *rows = json_array();
+    uint64_t fault_count = 0;
+    uint64_t missing = 0;
+    enum cli_exit code = source_choose(source);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = source_make_work(source);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = verify_groups(source, rows, &fault_count, &missing);
+    if (code != CLI_OK) {
+        return code;
+    }
+    output_sort(rows, columns, 1);
+    output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
+    fflush(cli->out);
+    if (missing > 0) {
+        return cli_fail(cli, CLI_FAILED,
+                        "the backup is incomplete; check `raftmq backup status` and the key file");
+    }
+    if (fault_count > 0) {
+        return cli_fail(cli, CLI_FAILED,
+                        "the backup has faults; delete a corrupt log or checkpoint object, and the "
+                        "group's leader uploads again what it still has");
+    }
+    return CLI_OK;
+}
+
 enum cli_exit tool_verify(struct cli *cli, const struct archive_tool_options *options,
                           char **arguments)
 {
     struct backup_source *source;
-    json_t *rows = json_array();
-    uint64_t fault_count = 0;
-    uint64_t missing = 0;
     enum cli_exit code = source_begin(cli, options, &source);
     (void)arguments;
-    code = code == CLI_OK ? source_choose(source) : code;
-    code = code == CLI_OK ? source_make_work(source) : code;
-    code = code == CLI_OK ? verify_groups(source, rows, &fault_count, &missing) : code;
-    if (code == CLI_OK) {
-        output_sort(rows, columns, 1);
-        output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
-        fflush(cli->out);
-    }
-    if (code == CLI_OK && missing > 0) {
-        code = cli_fail(cli, CLI_FAILED,
-                        "the backup is incomplete; check `raftmq backup status` and the key file");
-    }
-    if (code == CLI_OK && fault_count > 0) {
-        code = cli_fail(cli, CLI_FAILED,
-                        "the backup has faults; delete a corrupt log or checkpoint object, and the "
-                        "group's leader uploads again what it still has");
-    }
-    json_decref(rows);
-    return source_end(source, code);
+    return source_end(source, code == CLI_OK ? verify_chosen(source) : code);
 }

@@ -329,7 +329,9 @@ enum cli_exit topic_part_refill(struct backup_source *source, struct topic_part 
     source->call.error[0] = '\0';
     enum status status = log_spool_open(&refill.spool, &part->log, source->work,
                                         machine_cut_done(machine).log_first, part->point.index);
-    status = status == STATUS_OK ? copy_queues(&refill) : status;
+    if (status == STATUS_OK) {
+        status = copy_queues(&refill);
+    }
     log_spool_close(&refill.spool);
     buf_close(&refill.batch);
     free(refill.starts);

@@ -4,6 +4,7 @@
 #include "broker/features/tiering/requests/readers/pack_names.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/machine/segments/relocation.h"
+#include "common/base/scoped.h"
 
 static enum status block_get(const struct history_walk *walk, const struct pack_run *run,
                              struct buf *block)
@@ -33,7 +34,9 @@ static enum status read_packed(const struct history_walk *walk, struct history_c
             cursor->offset = pack_run_end(run);
             return STATUS_OK;
         }
-        status = status == STATUS_OK ? block_get(walk, run, &cursor->bytes) : status;
+        if (status == STATUS_OK) {
+            status = block_get(walk, run, &cursor->bytes);
+        }
         if (status != STATUS_OK) {
             run->count = 0;
             return status;
@@ -67,11 +70,15 @@ static enum status read_logged(const struct history_walk *walk, struct history_c
     cursor->run.count = 0;
     buf_clear(bytes);
     enum status status = find_logged(walk->machine, cursor->queue, cursor->offset, entry, &source);
-    if (status == STATUS_OK) {
-        status = walk->read(walk->context, source, entry->size, buf_extend(bytes, entry->size));
+    if (status != STATUS_OK) {
+        return status;
     }
-    if (status != STATUS_OK || !message_intact(bytes->data, bytes->size, entry)) {
-        return status == STATUS_OK ? STATUS_CORRUPT : status;
+    status = walk->read(walk->context, source, entry->size, buf_extend(bytes, entry->size));
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (!message_intact(bytes->data, bytes->size, entry)) {
+        return STATUS_CORRUPT;
     }
     const struct message_ref ref = message_ref_of(cursor->queue, entry, cursor->offset);
     message_complete(bytes->data, &ref, message_origin(walk->machine, entry), (struct host){0});
@@ -104,14 +111,17 @@ void history_cursor_close(struct history_cursor *cursor)
 enum status history_walk_queue(const struct history_walk *walk, const struct queue *queue,
                                int64_t offset)
 {
-    struct history_cursor cursor = {.queue = queue, .offset = offset};
-    enum status status = history_cursor_next(walk, &cursor);
-    while (status == STATUS_OK && cursor.message != NULL) {
+    SCOPED(history_cursor_close) struct history_cursor cursor = {.queue = queue, .offset = offset};
+    for (;;) {
+        enum status status = history_cursor_next(walk, &cursor);
+        if (status != STATUS_OK || cursor.message == NULL) {
+            return status;
+        }
         status = walk->visit(walk->context, cursor.offset, &cursor.entry, cursor.message);
-        status = status == STATUS_OK ? history_cursor_next(walk, &cursor) : status;
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
-    history_cursor_close(&cursor);
-    return status;
 }
 
 enum status history_sources(struct machine *machine, const struct queue *queue, int64_t offset,

@@ -126,14 +126,16 @@ static enum status plan_queue(struct pack_job *job, const struct queue *queue)
     enum status read =
         machine_queue_read(machine, queue, job->offset, ENTRIES_AT_ONCE, entries, &count);
     job->budget -= count < job->budget ? count : job->budget;
-    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         if (entries[i].position >= job->order.until) {
             return STATUS_OK;
         }
         status = plan_message(job, queue, &entries[i]);
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
-    status = status == STATUS_OK ? read : status;
-    return status == STATUS_OK ? STATUS_PENDING : status;
+    return read == STATUS_OK ? STATUS_PENDING : read;
 }
 
 static bool attempt_plan(struct broker *broker, void *context)

@@ -1,4 +1,5 @@
 #include "broker/features/backup/io/restore/archived_log.h"
+#include "common/base/scoped.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -208,33 +209,45 @@ static uint64_t first_difference(const struct archived_log *log, struct slice ea
     return 0;
 }
 
+/* Sets *index to the first entry in which two overlapping objects differ, or to 0. It ignores a
+ * corrupt or missing object, since no restore can use that version of the entries. */
+static enum status compare_objects(const struct archived_log *log, size_t earlier, size_t later,
+                                   uint64_t *index)
+{
+    SCOPED(buf_close) struct buf earlier_frames = {0};
+    SCOPED(buf_close) struct buf later_frames = {0};
+    *index = 0;
+    enum status status = archived_log_load(log, earlier, &earlier_frames);
+    if (status == STATUS_OK) {
+        status = archived_log_load(log, later, &later_frames);
+    }
+    if (status != STATUS_OK) {
+        return is_lost(status) ? STATUS_OK : status;
+    }
+    *index = first_difference(log, buf_slice(&earlier_frames), buf_slice(&later_frames));
+    return STATUS_OK;
+}
+
 enum status archived_log_find_fork(const struct archived_log *log, uint64_t position, uint64_t last,
                                    uint64_t *index)
 {
-    struct buf frames[2] = {{0}, {0}};
-    enum status status = STATUS_OK;
     size_t furthest = archived_log_rank_at(log, position);
     *index = 0;
-    for (size_t i = furthest + 1; i < archived_log_rank(log, last) && status == STATUS_OK; i++) {
+    for (size_t i = furthest + 1; i < archived_log_rank(log, last); i++) {
         const struct log_object *object = &log->objects[i];
         const struct log_object *other = &log->objects[furthest];
         if (object->first <= other->last && object->writer.id != other->writer.id) {
-            status = archived_log_load(log, furthest, &frames[0]);
-            status = status == STATUS_OK ? archived_log_load(log, i, &frames[1]) : status;
-            uint64_t found = status == STATUS_OK ? first_difference(log, buf_slice(&frames[0]),
-                                                                    buf_slice(&frames[1]))
-                                                 : 0;
+            uint64_t found;
+            enum status status = compare_objects(log, furthest, i, &found);
+            if (status != STATUS_OK) {
+                return status;
+            }
             if (found != 0 && found <= last) {
                 *index = found;
                 last = found - 1;
             }
-            // Ignore a corrupt or missing object, since no restore can use its version of the
-            // entries.
-            status = is_lost(status) ? STATUS_OK : status;
         }
         furthest = object->last > other->last ? i : furthest;
     }
-    buf_close(&frames[0]);
-    buf_close(&frames[1]);
-    return status;
+    return STATUS_OK;
 }

@@ -6,6 +6,7 @@
 #include "broker/machine/hooks.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/random.h"
+#include "common/base/scoped.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -58,9 +59,10 @@ static enum status open_import(struct writing *writing, const struct replica_res
         .caution = restore->late ? IMPORT_LATE : IMPORT_REPEATABLE,
     };
     enum status status = tree_make(path);
-    return import_explain(writing->call, status == STATUS_OK
-                                             ? replica_import_open(&options, &writing->import)
-                                             : status);
+    if (status == STATUS_OK) {
+        status = replica_import_open(&options, &writing->import);
+    }
+    return import_explain(writing->call, status);
 }
 
 bool restore_forks(const struct settings *settings)
@@ -78,11 +80,34 @@ static enum status check_history(const struct writing *writing, struct replica_r
                : status;
 }
 
+/* Fills in the results that describe the restored state. */
+static enum status describe_state(const struct writing *writing, struct replica_restore *restore)
+{
+    struct machine *machine = writing->state.machine;
+    enum mirror_phase phase = mirror_standing(machine).phase;
+    restore->migrating =
+        machine_gate(machine) != STATUS_OK || (phase != MIRROR_NONE && phase != MIRROR_FINISHED);
+    restore->hash = machine_hash(machine);
+    enum status status =
+        overdue_find(machine, restore->settings, restore->now_ms, &restore->overdue);
+    if (status != STATUS_OK) {
+        return object_fail(writing->call, status, "cannot read the restored store: %s",
+                           status_text(status));
+    }
+    return STATUS_OK;
+}
+
+static void writing_close(struct writing *writing)
+{
+    replica_import_close(writing->import);
+    restored_state_close(&writing->state);
+}
+
 enum status restored_replica_write(struct replica_restore *restore,
                                    const struct archived_log *source,
                                    const struct restore_point *point)
 {
-    struct writing writing = {.call = source->call};
+    SCOPED(writing_close) struct writing writing = {.call = source->call};
     const struct takeover takeover = {.term = restore->term,
                                       .metadata = restore->group->metadata,
                                       .groups = restore->groups,
@@ -91,26 +116,28 @@ enum status restored_replica_write(struct replica_restore *restore,
     char path[GROUP_PATH_SIZE];
     snprintf(path, sizeof path, "%s/store", restore->directory);
     enum status status = import_explain(writing.call, tree_make(restore->directory));
-    status =
-        status == STATUS_OK ? restored_state_open(&writing.state, source, point, path) : status;
-    status = status == STATUS_OK ? check_history(&writing, restore, source) : status;
-    if (status == STATUS_OK) {
-        const struct machine *machine = writing.state.machine;
-        enum mirror_phase phase = mirror_standing(machine).phase;
-        restore->migrating = machine_gate(machine) != STATUS_OK ||
-                             (phase != MIRROR_NONE && phase != MIRROR_FINISHED);
-        restore->hash = machine_hash(writing.state.machine);
-        status = overdue_find(writing.state.machine, restore->settings, restore->now_ms,
-                              &restore->overdue);
-        status = status == STATUS_OK
-                     ? open_import(&writing, restore)
-                     : object_fail(writing.call, status, "cannot read the restored store: %s",
-                                   status_text(status));
+    if (status != STATUS_OK) {
+        return status;
     }
-    status = status == STATUS_OK ? copy_log(&writing, source, point->index) : status;
-    status =
-        status == STATUS_OK ? takeover_write(&takeover, &writing.state, writing.import) : status;
-    replica_import_close(writing.import);
-    restored_state_close(&writing.state);
-    return status;
+    status = restored_state_open(&writing.state, source, point, path);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = check_history(&writing, restore, source);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = describe_state(&writing, restore);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = open_import(&writing, restore);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = copy_log(&writing, source, point->index);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return takeover_write(&takeover, &writing.state, writing.import);
 }

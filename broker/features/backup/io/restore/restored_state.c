@@ -58,12 +58,17 @@ static enum status load(struct restored_state *state, const struct archived_log 
         state->kv = kv_open_memory();
     } else {
         status = tree_remove(path);
-        status =
-            status == STATUS_OK ? kv_open_rocksdb(path, CACHE_SIZE, &state->kv, &error) : status;
+        if (status == STATUS_OK) {
+            status = kv_open_rocksdb(path, CACHE_SIZE, &state->kv, &error);
+        }
         status = store_failed(log->call, status);
     }
-    status = status == STATUS_OK ? checkpoint_read(log, checkpoint, state->kv) : status;
-    status = status == STATUS_OK ? machine_open(state->kv, NULL, &state->machine, &error) : status;
+    if (status == STATUS_OK) {
+        status = checkpoint_read(log, checkpoint, state->kv);
+    }
+    if (status == STATUS_OK) {
+        status = machine_open(state->kv, NULL, &state->machine, &error);
+    }
     if (error != NULL) {
         status = object_fail(log->call, status, "%s", error);
         free(error);
@@ -80,7 +85,9 @@ enum status restored_state_resume(struct restored_state *state, const char *path
     char *error = NULL;
     *state = (struct restored_state){.call = call};
     enum status status = kv_open_rocksdb(path, cache_size, &state->kv, &error);
-    status = status == STATUS_OK ? machine_open(state->kv, NULL, &state->machine, &error) : status;
+    if (status == STATUS_OK) {
+        status = machine_open(state->kv, NULL, &state->machine, &error);
+    }
     if (status == STATUS_OK) {
         paged_set_cache_size(state->machine, cache_size);
     } else {

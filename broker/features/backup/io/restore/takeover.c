@@ -6,6 +6,7 @@
 #include "broker/machine/transactions/claims.h"
 #include "common/base/config_syntax.h"
 #include "common/base/lineage.h"
+#include "common/base/scoped.h"
 
 #include <stdlib.h>
 
@@ -121,29 +122,62 @@ static void put_fork(struct writing *writing, const struct takeover *takeover)
     }
 }
 
+static enum status leave_old_cluster(struct writing *writing, const struct takeover *takeover)
+{
+    enum status status = takeover->metadata ? drop_topology(writing, ITEMS_PRIVATE) : STATUS_OK;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = drop_topology(writing, ITEMS_SHARED);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (takeover->groups.size > 0) {
+        forget_peers(writing, takeover->groups);
+    }
+    put_fork(writing, takeover);
+    entry_put_backup(&writing->entry, &(struct operation_backup){.action = BACKUP_RESTORED});
+    return commit_entry(writing);
+}
+
+static enum status put_further_operations(struct writing *writing, const struct takeover *takeover)
+{
+    enum status status = STATUS_OK;
+    for (bool more = takeover->put_more != NULL; status == STATUS_OK && more;) {
+        more = takeover->put_more(takeover->context, writing->state->machine, &writing->entry);
+        if (!more || writing->entry.size >= ENTRY_SIZE_TARGET) {
+            status = commit_entry(writing);
+        }
+    }
+    return status;
+}
+
+static void writing_close(struct writing *writing)
+{
+    buf_close(&writing->entry);
+}
+
 enum status takeover_write(const struct takeover *takeover, struct restored_state *state,
                            struct replica_import *import)
 {
-    struct writing writing = {.state = state, .import = import};
+    SCOPED(writing_close) struct writing writing = {.state = state, .import = import};
     enum status status =
         import_explain(state->call, replica_import_take_over(import, takeover->term));
+    if (status != STATUS_OK) {
+        return status;
+    }
     entry_begin(&writing.entry);
-    if (takeover->metadata) {
-        status = status == STATUS_OK ? drop_topology(&writing, ITEMS_PRIVATE) : status;
+    status = leave_old_cluster(&writing, takeover);
+    if (status != STATUS_OK) {
+        return status;
     }
-    status = status == STATUS_OK ? drop_topology(&writing, ITEMS_SHARED) : status;
-    if (takeover->groups.size > 0) {
-        forget_peers(&writing, takeover->groups);
+    status = put_further_operations(&writing, takeover);
+    if (status != STATUS_OK) {
+        return status;
     }
-    put_fork(&writing, takeover);
-    entry_put_backup(&writing.entry, &(struct operation_backup){.action = BACKUP_RESTORED});
-    status = status == STATUS_OK ? commit_entry(&writing) : status;
-    for (bool more = takeover->put_more != NULL; status == STATUS_OK && more;) {
-        more = takeover->put_more(takeover->context, state->machine, &writing.entry);
-        status = !more || writing.entry.size >= ENTRY_SIZE_TARGET ? commit_entry(&writing) : status;
+    status = import_explain(state->call, replica_import_finish(import));
+    if (status != STATUS_OK) {
+        return status;
     }
-    buf_close(&writing.entry);
-    status =
-        status == STATUS_OK ? import_explain(state->call, replica_import_finish(import)) : status;
-    return status == STATUS_OK ? restored_state_flush(state) : status;
+    return restored_state_flush(state);
 }
