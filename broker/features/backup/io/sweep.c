@@ -168,6 +168,15 @@ static enum status remove_expired(struct task *task, struct archive *archive,
 
 static void after_expiry(struct task *task)
 {
+    const struct sweep *sweep = &task->uploader->sweep;
+    const struct broker *broker = &task->uploader->host->broker;
+    // This leader has logged the deletion, and has seen no other copy of the group in the backup.
+    ASSERT(broker_leads(broker) && !sweep->rivals.found);
+    ASSERT(task->record.action == BACKUP_EXPIRE &&
+           task->record.position == sweep->anchor.log_first);
+    // The checkpoint that the log records is never among those that expire by age.
+    ASSERT(sweep->anchor.index <= task->known.checkpoint_index);
+    ASSERT(sweep->retired.size == 0 || broker->group->metadata);
     task_submit(task, ARCHIVE_LANE_CHECKPOINT, remove_expired, NULL);
 }
 

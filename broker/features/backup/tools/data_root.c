@@ -56,6 +56,7 @@ static enum cli_exit visit(struct data_root *root, bool clear)
                             "another storePathRootDir, or move that data away",
                             root->path, entry->d_name);
         } else if (clear) {
+            ASSERT(root->lock >= 0);
             code = checked(root, tree_remove(path_of(root, "", entry->d_name, path)));
         }
     }

@@ -166,6 +166,7 @@ static enum cli_exit remove_named(struct backup_source *source, const char *id)
     }
     for (size_t i = 0; i < source->count && code == CLI_OK; i++) {
         const struct backup_place *place = &source->signatures[i].place;
+        ASSERT(source->options->yes && !source->cli->dry_run);
         code = source_fail(source, place->group.text,
                            backup_remove_lineage(source->archive, &source->call, place));
     }

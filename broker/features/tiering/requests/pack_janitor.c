@@ -154,6 +154,12 @@ static void list_after(struct pack_janitor *janitor, uint64_t period_ms)
     janitor->list_ms = history_now_ms(janitor->broker) + janitor->list_period_ms;
 }
 
+/* Returns whether the state lacks this pack, and can never record it. */
+static bool is_orphan(const struct machine *machine, uint64_t id)
+{
+    return id < machine_packs_settled(machine) && machine_pack_find(machine, id) == NULL;
+}
+
 static void on_listed(struct archive_job *job, enum status status)
 {
     struct pack_janitor *janitor = CONTAINER_OF(job, struct pack_janitor, job);
@@ -163,7 +169,7 @@ static void on_listed(struct archive_job *job, enum status status)
     for (size_t at = 0; janitor->batch_lineage == janitor->lineage && at < janitor->batch.size;
          at += 8) {
         uint64_t id = le64_get(janitor->batch.data + at);
-        if (id < machine_packs_settled(machine) && machine_pack_find(machine, id) == NULL) {
+        if (is_orphan(machine, id)) {
             buf_put_le64(&janitor->doomed, id);
         }
     }
@@ -204,6 +210,9 @@ static void start_job(struct broker *broker, struct pack_janitor *janitor)
     if (size > 0) {
         janitor->doomed.size -= size;
         buf_put(&janitor->batch, janitor->doomed.data + janitor->doomed.size, size);
+    }
+    for (size_t at = 0; at < size; at += 8) {
+        ASSERT(is_orphan(broker->machine, le64_get(janitor->batch.data + at)));
     }
     janitor->job = (struct archive_job){.lane = ARCHIVE_LANE_HISTORY,
                                         .run = size > 0 ? run_remove : run_list,

@@ -120,7 +120,7 @@ void pack_remove(struct machine *machine, uint64_t id)
     struct pack_table *state = machine->packs;
     struct held_pack *held = find(state, id);
     struct key key = key_history_row(HISTORY_ROW_PACK, id);
-    ASSERT(held != NULL);
+    ASSERT(held != NULL && held->live_runs == 0);
     kv_batch_delete(machine->deletes, key_slice(&key));
     machine->dirty_size += key.size;
     if (held->pack.lineage == 0) {

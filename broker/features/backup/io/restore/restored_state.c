@@ -57,6 +57,7 @@ static enum status load(struct restored_state *state, const struct archived_log 
     if (path == NULL) {
         state->kv = kv_open_memory();
     } else {
+        ASSERT(state->kv == NULL);
         status = tree_remove(path);
         if (status == STATUS_OK) {
             status = kv_open_rocksdb(path, CACHE_SIZE, &state->kv, &error);
