@@ -58,9 +58,11 @@ void group_look_at_fitness(struct group_host *host, uint64_t now)
     struct replica_view view;
     replica_host_glance(host->replica, &view);
     look_at_lag(host, &view);
+    // Any other leader would have to keep the same space for a relocation.
+    bool full = host->broker.disk_full && !host->broker.keeps_space;
     bool unfit = host->fitness.lags || host->recovery != RECOVERY_NONE || view.damaged_frames > 0 ||
-                 now < host->faults.disk.distrusted_until_ms || host->rebuild.postponed ||
-                 host->broker.disk_full || host->pressure.declines || apply_gate_stalls(host);
+                 now < host->faults.disk.distrusted_until_ms || host->rebuild.postponed || full ||
+                 host->pressure.declines || apply_gate_stalls(host);
     if (unfit != host->fitness.unfit) {
         host->fitness.unfit = unfit;
         group_tell_drained(host);
