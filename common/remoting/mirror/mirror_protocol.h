@@ -133,7 +133,8 @@
  * They come as WITHDRAW records with time_ms: half messages (0) first, then delays by due time. ext
  * untilMs (inclusive; absent: all), max, after. Response: ext more, and ext after, which continues.
  * With ext lost=true, it lists only those that the group no longer holds; a page may then be
- * empty. */
+ * empty. With ext topics=true, each record has the `topic` of its message, if the group holds it.
+ */
 
 /* MIRROR_REPORT: the engine reports its lag, stalls and errors.
  * FIELD_MIRROR. Body: a JSON object of at most MIRROR_REPORT_MAX bytes. The leader keeps it in

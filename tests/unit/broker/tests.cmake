@@ -143,6 +143,7 @@ raftmq_unit_test(broker/core/access/policy LINK raftmq_core)
 set(MIRROR_WORLD ${CMAKE_CURRENT_LIST_DIR}/mirror/mirror_world.c
                  ${CMAKE_CURRENT_LIST_DIR}/mirror/mirror_servers.c)
 raftmq_unit_test(broker/mirror/copy SOURCES ${MIRROR_WORLD} LINK raftmq_mirror_engine)
+raftmq_unit_test(broker/mirror/withdrawals LINK raftmq_mirror_engine)
 set(CUTOVER_STEPS ${MIRROR_WORLD} ${CMAKE_CURRENT_LIST_DIR}/mirror/cutover_steps.c)
 raftmq_unit_test(broker/mirror/aged_source SOURCES ${CUTOVER_STEPS} LINK raftmq_mirror_engine)
 raftmq_unit_test(broker/mirror/fence SOURCES ${CUTOVER_STEPS} LINK raftmq_mirror_engine)

@@ -409,6 +409,17 @@ static bool is_lost(const struct machine *machine, uint64_t key)
            !machine_pending_find(machine, carried.position, &message);
 }
 
+/* Empty if the group no longer holds the message. */
+static struct slice carried_topic(const struct machine *machine, uint64_t key)
+{
+    struct carried carried;
+    struct pending_message message;
+    return machine_carried_find(machine, key, &carried) == STATUS_OK &&
+                   machine_pending_find(machine, carried.position, &message)
+               ? name_slice(&message.topic->name)
+               : slice_text("");
+}
+
 /* Until the switch all delays are carried ones, so equal counts save reading them. */
 static bool holds_all_delays(const struct machine *machine)
 {
@@ -424,10 +435,12 @@ enum status process_mirror_carried(struct broker *broker, struct request *reques
     int64_t until_ms = INT64_MAX;
     int32_t max = MIRROR_RECORDS_MAX;
     bool lost = false;
+    bool topics = false;
     command_find(request->command, "after", &after);
     if (command_i64(request->command, "untilMs", false, &until_ms) != STATUS_OK || until_ms < 0 ||
         command_i32(request->command, "max", false, &max) != STATUS_OK || max < 1 ||
         max > MIRROR_RECORDS_MAX || command_bool(request->command, "lost", &lost) != STATUS_OK ||
+        command_bool(request->command, "topics", &topics) != STATUS_OK ||
         !parse_place(after, &place)) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "max must be from 1 to %d, untilMs from 0 on, and after as the last "
@@ -436,8 +449,8 @@ enum status process_mirror_carried(struct broker *broker, struct request *reques
     }
     struct paged_walk walk;
     bool more = false;
+    max = (lost || topics) && max > LOST_PAGE ? LOST_PAGE : max;
     if (lost) {
-        max = max < LOST_PAGE ? max : LOST_PAGE;
         until_ms = holds_all_delays(broker->machine) ? 0 : until_ms;
     }
     carried_begin(&walk, broker->machine, place, (uint32_t)max + 1);
@@ -447,9 +460,12 @@ enum status process_mirror_carried(struct broker *broker, struct request *reques
          count++) {
         more = count == max;
         if (!more && (!lost || is_lost(broker->machine, place.key))) {
+            const struct slice topic =
+                topics ? carried_topic(broker->machine, place.key) : slice_text("");
             mirror_record_put(&(struct mirror_record){.kind = MIRROR_WITHDRAW,
                                                       .key = place.key,
-                                                      .time_ms = place.due_ms},
+                                                      .time_ms = place.due_ms,
+                                                      .topic = topic},
                               &request->body);
         }
     }

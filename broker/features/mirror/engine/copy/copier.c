@@ -463,6 +463,7 @@ static void step_catch_up(struct copier *copier, struct context *context)
         copier->catch_up = CATCH_UP_COPYING;
         COPIER_FOREACH(queue, copier)
         {
+            queue->owed_end = queue->swept_end;
             if (queue->swept_end > 0 && queue->cursor < queue->swept_end &&
                 queue->health != QUEUE_DIVERGED && queue->health != QUEUE_HALTED) {
                 queue->goal = queue->swept_end;
@@ -474,6 +475,28 @@ static void step_catch_up(struct copier *copier, struct context *context)
         copier->catch_up = CATCH_UP_IDLE;
         rounds_end(context, &copier->catch_ups, UINT64_MAX);
     }
+}
+
+static bool is_left_out(const struct copy_queue *queue)
+{
+    return queue->health == QUEUE_DIVERGED ||
+           (queue->owed_end > 0 && queue->cursor < queue->owed_end);
+}
+
+bool copier_left_out(struct copier *copier, struct slice topic)
+{
+    const struct copy_queue *own;
+    bool left_out = false;
+    if (topic.size == 0) {
+        COPIER_FOREACH(queue, copier)
+        {
+            left_out |= is_left_out(queue);
+        }
+    }
+    for (int64_t id = 0; topic.size > 0 && (own = copier_find(copier, topic, id)) != NULL; id++) {
+        left_out |= is_left_out(own);
+    }
+    return left_out;
 }
 
 static struct copy_queue *first_of(const struct list *list)

@@ -32,6 +32,7 @@ struct copy_queue {
     struct reader reader;
     int64_t cursor;
     int64_t goal;         /* Of the catch-up that is under way; 0: reached. */
+    int64_t owed_end;     /* The source's end at the last catch-up, even if that left it out. */
     int64_t swept_first;  /* At the source, by the last sweep. */
     int64_t stated_first; /* The same as the source states it, whatever gaps follow. */
     int64_t swept_end;
@@ -93,7 +94,7 @@ struct copier {
     size_t sweep_at;
     struct sweep_slot sweep[SWEEP_WINDOW];
     /* A catch-up is complete when all that the source had at its beginning has been copied, except
-     * in diverged queues. */
+     * in halted and diverged queues: see copier_left_out(). */
     struct rounds catch_ups;
     enum { CATCH_UP_IDLE, CATCH_UP_SWEEPING, CATCH_UP_COPYING } catch_up;
     uint64_t sweep_ticket;
@@ -127,6 +128,10 @@ struct copy_queue *copier_find(const struct copier *copier, struct slice topic, 
 
 /* Ends the queue's copy until its topic is deleted here. */
 void copier_diverge(struct copier *copier, struct context *context, struct copy_queue *queue);
+
+/* Whether the last catch-up has not copied some queue of this topic to its end. An empty name
+ * stands for any topic, and visits every queue. */
+bool copier_left_out(struct copier *copier, struct slice topic);
 
 /* `throttled`: ask the source for no more messages now. */
 void copier_step(struct copier *copier, struct context *context, bool throttled);

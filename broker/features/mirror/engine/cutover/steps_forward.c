@@ -61,6 +61,10 @@ static enum task carry_pending(struct cutover *cutover, bool still)
     }
     cutover->standby.with_pops = still;
     enum task task = step_await(cutover, &cutover->standby.rounds);
+    if (task == TASK_DONE && still && cutover->standby.kept) { // They would be delivered twice.
+        return task_fail(cutover->context, "a queue has not been copied to its end, so its half "
+                                           "messages and delays cannot be settled");
+    }
     return task == TASK_DONE && cutover->standby.rejected > 0
                ? task_fail(cutover->context, "%s", cutover->context->problems[PART_PENDING].text)
                : task;

@@ -27,6 +27,41 @@ static bool knows_topic(const struct copier *copier, const struct mirror_record 
             copier_find(copier, message.topic, message.queue_id) != NULL);
 }
 
+/* Takes the probes up to the one with this key off *probes, and returns its topic; empty if that is
+ * not known. The source responds in the order of the probes. */
+static struct slice probed_topic(struct slice *probes, uint64_t key)
+{
+    struct mirror_record probe;
+    while (mirror_record_next(probes, &probe) == STATUS_OK) {
+        if (probe.key == key) {
+            return probe.topic;
+        }
+    }
+    return slice_text("");
+}
+
+/* What has fired or been committed into a queue that is no longer copied exists here only as the
+ * carried message, which must therefore stay. */
+static void carry_records(struct standby *standby, struct copier *copier)
+{
+    struct slice rest = call_body(&standby->call);
+    struct slice probes = buf_slice(&standby->probes);
+    struct mirror_record record;
+    bool partial = standby->step == STANDBY_PROBING && copier_left_out(copier, slice_text(""));
+    while (mirror_record_next(&rest, &record) == STATUS_OK) {
+        bool keep = partial && record.kind == MIRROR_WITHDRAW;
+        if (keep) {
+            struct slice topic = probed_topic(&probes, record.key);
+            keep = topic.size == 0 || copier_left_out(copier, topic);
+        }
+        standby->kept |= keep;
+        // A topic that is still unknown has been deleted.
+        if (!keep && record.kind != MIRROR_OFFSET && knows_topic(copier, &record)) {
+            carrier_add(&standby->carrier, &record);
+        }
+    }
+}
+
 /* Asks for a page and carries it. True when that is done; the response is then still there. */
 static bool carry_page(struct standby *standby, struct context *context, struct copy *copy,
                        struct draft *draft)
@@ -58,12 +93,7 @@ static bool carry_page(struct standby *standby, struct context *context, struct 
                               &standby->ticket)) {
         return false;
     }
-    // A topic that is still unknown has been deleted.
-    for (rest = call_body(&standby->call); mirror_record_next(&rest, &record) == STATUS_OK;) {
-        if (record.kind != MIRROR_OFFSET && knows_topic(&copy->copier, &record)) {
-            carrier_add(&standby->carrier, &record);
-        }
-    }
+    carry_records(standby, &copy->copier);
     return true;
 }
 
@@ -89,6 +119,12 @@ static enum standby_step read_waiting(struct standby *standby, struct context *c
         buf_put_slice(&standby->waiting_after, after);
     }
     call_number(&standby->call, "recalls", &recalls);
+    // What was kept is probed again when its topic can be told, and when all queues are copied.
+    bool partial = copier_left_out(&copy->copier, slice_text(""));
+    if (standby->kept && !(partial && standby->with_topics)) {
+        standby->kept = standby->probed_all = false;
+    }
+    standby->with_topics = partial;
     // Another process counts anew.
     standby->probed_all = standby->probed_all && recalls == standby->recalls &&
                           standby->breaks == context->source_side.breaks;
@@ -107,6 +143,9 @@ static enum standby_step list_carried(struct standby *standby, struct context *c
     struct draft draft;
     draft_init(&draft, REQUEST_RAFTMQ_MIRROR_CARRIED);
     draft_after(&draft, &standby->call, &standby->after);
+    if (standby->with_topics) {
+        draft_flag(&draft, "topics", true);
+    }
     if (standby->until_ms != 0) {
         draft_number(&draft, "untilMs", standby->until_ms);
     }

@@ -1,6 +1,6 @@
 /* Follows the half messages and delays of a raftmq source, round after round. One that has ended
- * there is withdrawn only after the copy has caught up, so a promotion may repeat it but does not
- * lose it. Engine thread. */
+ * there is withdrawn only after the copy of its topic has caught up, so a promotion may repeat it
+ * but does not lose it. Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_PENDING_STANDBY_H
 #define BROKER_FEATURES_MIRROR_ENGINE_PENDING_STANDBY_H
 
@@ -33,6 +33,8 @@ struct standby {
     int64_t recalls;
     uint64_t breaks;
     bool probed_all;
+    bool with_topics; /* A catch-up has left out a queue, so the probes name their topics. */
+    bool kept; /* Something that has ended at the source was not withdrawn for that reason. */
     uint64_t rejected; /* In the last round. */
 };
 
