@@ -40,6 +40,10 @@ struct archive_health {
     /* The wall time since which jobs have been failing; 0 if no lane is failing. */
     uint64_t failing_since_ms;
     char error[OBJECT_ERROR_SIZE]; /* The error text of the last failed job. */
+    /* The monotonic times of the first and the last failed upload of the log since the last one
+     * that succeeded; 0 if there is none. */
+    uint64_t log_first_failed_ms;
+    uint64_t log_last_failed_ms;
 };
 
 struct archive_ports {

@@ -89,6 +89,12 @@ static void submit(void *context, struct archive_job *job)
     list_append(&scene.jobs, &job->link);
 }
 
+static void health(void *context, struct archive_health *out)
+{
+    (void)context;
+    *out = scene.health;
+}
+
 static void archive_begin(void)
 {
     static const struct object_store_ops ops = {store_put,    store_get,   store_list,
@@ -129,6 +135,7 @@ void scene_archive(uint64_t lineage)
     }
     for (size_t i = 0; i < scene.harness->replica_count; i++) {
         scene.harness->replicas[i].ports.archive.submit = submit;
+        scene.harness->replicas[i].ports.archive.health = health;
         scene.harness->replicas[i].settings.archive.restore_window_ms = 60000;
     }
     propose_backup(

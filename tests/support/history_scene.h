@@ -25,6 +25,7 @@ extern struct history_scene {
     bool down;        /* The archive fails, */
     bool hangs;       /* or its jobs do not run. */
     bool backup_lags; /* The log's upload stands still. */
+    struct archive_health health;
     struct list jobs;
 } scene;
 

@@ -17,8 +17,6 @@ enum {
     FORCED_MAX = 4,
     /* And at all: what one CUT does holds the loop. */
     SEGMENTS_MAX = 64,
-    /* With full disks, a trim waits so long for the next segment's packs and backup. */
-    FORCED_WAIT_MS = 10000,
     /* Packing what is left pays if so many times as much has been discarded. */
     SPARSE_FACTOR = 3,
 };
@@ -41,9 +39,6 @@ void retention_tick(struct retention *retention)
     bool relocated = relocator_tick(broker, &retention->relocator);
     retention->blocked = retention->blocked && broker_leads(broker);
     retention->space_needed = broker_leads(broker) ? retention->space_needed : 0;
-    if (!retention->forced || !broker_leads(broker)) {
-        retention->advanced_ms = now;
-    }
     if (retention->proposed || retention->looking || !broker_leads(broker) ||
         (!history_take_progress(broker->history) && !relocated &&
          now - retention->looked_ms < RETENTION_PERIOD_MS)) {
@@ -264,14 +259,15 @@ static uint64_t safe_until(struct retention *retention, uint64_t due, uint64_t s
     uint64_t position = history_survey(broker, &demand);
     position =
         archives ? lower(position, machine_backup_progress(broker->machine).position) : position;
-    uint64_t safe = higher(first, position / SEGMENT_SIZE);
-    if (due > first && machine_index_status(broker->machine) == STATUS_OK) {
-        if (safe > higher(first, retention->safe)) {
-            retention->advanced_ms = clock_monotonic_ms(broker->ports->clock);
-        }
-        retention->safe = safe;
-    }
-    return safe;
+    return higher(first, position / SEGMENT_SIZE);
+}
+
+/* Packs need either a working archive or, without one, space on this disk. Nothing else, and no
+ * amount of waiting, justifies deleting a message that is to have a pack. */
+static bool cannot_pack(const struct broker *broker)
+{
+    return history_archives(broker) ? history_archive_is_down(broker)
+                                    : broker->disk_full && !broker->keeps_space;
 }
 
 /* A trim that keeps other messages must not roll back expired half messages before their time.
@@ -356,11 +352,7 @@ static struct operation_cut wanted_cut(struct retention *retention)
     struct cut_plan age = cut_planner_plan(machine, CUT_BY_AGE, aged, last);
     struct cut_plan size = cut_planner_plan(machine, CUT_BY_SIZE, beyond, last);
     struct cut_plan space = cut_planner_plan(machine, CUT_BY_SPACE, kept + forced, last);
-    struct cut_plan plan = {
-        .end = higher(age.end, higher(size.end, space.end)),
-        .holds_end = higher(age.holds_end, higher(size.holds_end, space.holds_end)),
-        .pins_end = higher(size.pins_end, space.pins_end),
-    };
+    struct cut_plan plan = {.end = higher(age.end, higher(size.end, space.end))};
     uint64_t safe = safe_until(retention, plan.end, sparse);
     if (machine_index_status(machine) != STATUS_OK) {
         return (struct operation_cut){0};
@@ -369,11 +361,13 @@ static struct operation_cut wanted_cut(struct retention *retention)
     uint64_t limit = awaits_expired(retention, keeps ? plan.end : 0) ? 0 : safe;
     // Beyond this, messages are lost, so a trim goes further only if that frees a segment.
     uint64_t harmless = lower(age.end, limit);
-    if (!copies &&
-        ((broker->disk_full && !broker->keeps_space) ||
-         clock_monotonic_ms(broker->ports->clock) - retention->advanced_ms >= FORCED_WAIT_MS)) {
+    if (!copies && cannot_pack(broker)) {
         limit = higher(limit, space.end);
     }
+    // Copies take space from a full disk, so they are made only for segments that can then go.
+    uint64_t ready = higher(safe, limit);
+    plan.holds_end = higher(age.holds_end, higher(size.holds_end, lower(space.holds_end, ready)));
+    plan.pins_end = higher(size.pins_end, lower(space.pins_end, ready));
     uint64_t available = storage.disk_total == 0 ? UINT64_MAX : storage.disk_available;
     bool fits = relocator_plan(broker, &retention->relocator, plan, available);
     uint64_t at = higher(harmless, cut_planner_useful_end(machine, lower(plan.end, limit)));

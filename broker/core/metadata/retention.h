@@ -8,7 +8,8 @@
  *
  * A segment is also trimmed by its local age (localReservedTimeMs), or if it is mostly discarded.
  * A trim waits for the packs of the messages that outlast it, and with an archive for the backup.
- * Only the rule for full disks gives up waiting.
+ * Only the rule for full disks gives up waiting, and only if they cannot be written. Until then a
+ * full disk rejects sends.
  *
  * A group that copies an Apache broker loses nothing to the last two rules: its copy waits instead.
  * Loop thread only. */
@@ -32,8 +33,6 @@ struct retention {
     struct broker *broker;
     uint64_t looked_ms;    /* Monotonic. */
     uint64_t old_since_ms; /* Since when some segment has been too old; 0: none is. Monotonic. */
-    uint64_t safe;         /* The segment up to which a trim last lost nothing, */
-    uint64_t advanced_ms;  /* and when that rose, or the disk was not filling up. Monotonic. */
     uint64_t rounds;       /* Decisions on what may go. Each follows the last one's CUT. */
     bool looking;
     bool proposed;           /* A CUT is on its way. */

@@ -31,13 +31,17 @@ struct history_demand {
     uint64_t all_below;
     uint64_t due; /* Retention wants to trim the log up to this position. */
     bool ahead;   /* Pack complete segments even before retention wants to trim them. */
-    bool forced;  /* Disks are filling up, so messages that are not packed soon will be deleted. */
+    bool forced;  /* Disks are filling up, so retention needs the packs soon. */
 };
 
 /* Schedules the next pack that `demand` needs, and returns the position of the first message that
  * still lacks a pack: UINT64_MAX if none does, and 0 after a failed read. Call it within
  * store_attempt(). */
 uint64_t history_survey(struct broker *broker, const struct history_demand *demand);
+/* Whether this leader's uploads have done nothing but fail for a while: those of its current pack,
+ * or those of the backup if no pack can be tried. An upload that is slow or hangs has not failed.
+ * Call it only with an archive, and after history_survey(). */
+bool history_archive_is_down(const struct broker *broker);
 /* Returns whether a pack of messages from the log was recorded since the last call. */
 bool history_take_progress(struct history_service *service);
 

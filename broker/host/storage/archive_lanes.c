@@ -25,6 +25,7 @@ struct lane {
     struct list waiting;
     uint64_t failing_since_ms; /* Wall clock; 0: its last job succeeded. */
     uint64_t failed_ms;        /* Monotonic: of the last failure. */
+    uint64_t first_failed_ms;  /* Monotonic: of the failure that set failing_since_ms. */
 };
 
 struct archive_lanes {
@@ -107,6 +108,7 @@ static void note_outcome(struct archive_lanes *lanes, const struct archive_job *
     } else if (status != STATUS_CANCELED && job->call.error[0] != '\0') {
         if (!is_failing(lane)) {
             lane->failing_since_ms = clock_wall_ms(clock_system());
+            lane->first_failed_ms = now_ms;
         }
         lane->failed_ms = now_ms;
         memcpy(lanes->error, job->call.error, sizeof lanes->error);
@@ -169,6 +171,9 @@ static void submit(void *context, struct archive_job *job)
 static void health(void *context, struct archive_health *out)
 {
     const struct archive_lanes *lanes = context;
+    const struct lane *log = &lanes->lanes[ARCHIVE_LANE_LOG];
+    out->log_first_failed_ms = is_failing(log) ? log->first_failed_ms : 0;
+    out->log_last_failed_ms = is_failing(log) ? log->failed_ms : 0;
     out->counters = archive_counters(lanes->archive);
     out->failing_since_ms = failing_since_ms(lanes);
     memcpy(out->error, lanes->error, sizeof out->error);

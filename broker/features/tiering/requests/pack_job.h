@@ -60,6 +60,8 @@ struct pack_job {
     struct pack_wait wait;
     struct block_read block;
     struct archive_job upload;
+    uint64_t first_failed_ms; /* Of its uploads; 0: none has failed. Monotonic, as the next. */
+    uint64_t last_failed_ms;
     char name[PACK_NAME_SIZE];
 };
 

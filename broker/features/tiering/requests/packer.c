@@ -3,6 +3,7 @@
 #include "broker/features/tiering/requests/pack_job.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/machine/segments/imports.h"
+#include "common/base/min_max.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -16,6 +17,8 @@ enum {
     /* A run of packed messages expires as a whole, so it spans at most the retention divided by
      * this. */
     RUN_SPAN_DIVISOR = 8,
+    /* An archive counts as down when every attempt at an upload has failed for so long. */
+    DOWN_MS = 10000,
 };
 
 void pack_job_free(struct pack_job *job)
@@ -202,9 +205,12 @@ static void on_uploaded(struct archive_job *upload, enum status status)
 {
     struct pack_job *job = CONTAINER_OF(upload, struct pack_job, upload);
     if (status == STATUS_OK) {
+        job->first_failed_ms = job->last_failed_ms = 0;
         pack_job_continue(job, status, PACK_RECORD);
         return;
     }
+    job->last_failed_ms = history_now_ms(job->broker);
+    job->first_failed_ms = job->first_failed_ms != 0 ? job->first_failed_ms : job->last_failed_ms;
     job->broker->history->report.pack_failures += status != STATUS_CANCELED;
     job->state = WORK_IDLE;
     job->retry_ms = history_now_ms(job->broker) + RETRY_MS;
@@ -293,6 +299,24 @@ void packer_turn(struct broker *broker)
     } else {
         propose_record(job);
     }
+}
+
+bool history_archive_is_down(const struct broker *broker)
+{
+    const struct history_service *service = broker->history;
+    const struct pack_job *job = service->job;
+    struct archive_health health;
+    uint64_t lineage;
+    if (job != NULL) {
+        return job->term == broker->state.term &&
+               job->last_failed_ms >= job->first_failed_ms + DOWN_MS;
+    }
+    if (service->order.until != 0 && history_place(broker, &lineage)) {
+        return false; // The next pack has not been tried yet.
+    }
+    broker->ports->archive.health(broker->ports->archive.context, &health);
+    return health.log_last_failed_ms >=
+           u64_max(health.log_first_failed_ms, broker->led_since_ms) + DOWN_MS;
 }
 
 void packer_tick(struct broker *broker)

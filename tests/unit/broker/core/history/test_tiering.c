@@ -6,6 +6,7 @@
 #include "broker/features/tiering/state/packs.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/machine/consumers/pops.h"
+#include "broker/machine/delays/delays.h"
 #include "tests/support/history_scene.h"
 
 enum { LINEAGE = 0xA, UNAVAILABLE = 14, CORRUPT = 1 };
@@ -118,20 +119,118 @@ static void without_a_local_limit_only_full_disks_send_history_to_the_archive(vo
     assert_string_equal(scene_read_all(), "one");
 }
 
-static void keeping_space_for_a_relocation_does_not_end_the_wait_for_packs(void **state)
+/* The first of four segments has the message "one". Only full disks will trim it. */
+static void grow_without_packs(void)
+{
+    scene.leader->settings.log_size_max = 0;
+    scene_send("T", "", "one");
+    scene_grow(3);
+}
+
+static void expect_a_trim_without_loss(void)
+{
+    scene_advance(3000);
+    assert_int_equal(scene_cut_segment(), 1);
+    assert_int_equal(machine_early_deletion(scene.leader->machine).messages, 0);
+    assert_string_equal(scene_read_all(), "one");
+}
+
+static void rejecting_sends_does_not_end_the_wait_for_an_archive(void **state)
+{
+    (void)state;
+    grow_without_packs();
+    fill_disks(true);
+    scene.leader->broker.disk_full = true;
+    expect_a_trim_without_loss();
+}
+
+static void a_segment_that_fills_slowly_gets_its_packs(void **state)
+{
+    (void)state;
+    scene.leader->settings.log_size_max = 0;
+    scene_send("T", "", "one");
+    scene_grow(1);
+    fill_disks(true);
+    scene_advance(20000);
+    scene_grow(1);
+    expect_a_trim_without_loss();
+}
+
+static void a_slow_upload_is_awaited_even_after_a_failed_one(void **state)
+{
+    (void)state;
+    grow_without_packs();
+    scene.down = true;
+    fill_disks(true);
+    scene_advance(3000);
+    assert_true(history_report(&scene.leader->broker).pack_failures > 0);
+    scene.down = false;
+    scene.hangs = true;
+    scene_advance(60000);
+    scene.hangs = false;
+    expect_a_trim_without_loss();
+}
+
+static void a_trim_gives_up_a_backup_only_if_it_fails_under_this_leader(void **state)
+{
+    (void)state;
+    uint64_t led_ms = scene.leader->broker.led_since_ms;
+    scene.backup_lags = true;
+    grow_without_packs();
+    fill_disks(true);
+    scene.health.log_first_failed_ms = led_ms - 60000;
+    scene.health.log_last_failed_ms = led_ms + 1000;
+    scene_advance(30000);
+    assert_int_equal(scene_cut_segment(), 0);
+    scene.health.log_last_failed_ms = scene.harness->now_ms;
+    scene_advance(2000);
+    assert_int_equal(scene_cut_segment(), 1);
+    assert_string_equal(scene_read_all(), "one");
+}
+
+static void a_failing_backup_costs_no_message_whose_pack_can_be_written(void **state)
+{
+    (void)state;
+    scene.backup_lags = true;
+    grow_without_packs();
+    scene_advance(10000);
+    scene.health.log_first_failed_ms = scene.leader->broker.led_since_ms;
+    scene.health.log_last_failed_ms = scene.harness->now_ms;
+    fill_disks(true);
+    scene_advance(3000);
+    assert_int_equal(scene_cut_segment(), 1);
+    assert_string_equal(scene_read_all(), "one");
+}
+
+static void relocation_takes_no_space_while_the_trim_waits_for_packs(void **state)
+{
+    (void)state;
+    scene_send("Filler", "TIMER_DELAY_SEC\00186400\002", "later");
+    grow_without_packs();
+    scene.hangs = true;
+    fill_disks(true);
+    scene_advance(5000);
+    assert_int_equal(machine_parked_total(scene.leader->machine), 0);
+    scene.hangs = false;
+    expect_a_trim_without_loss();
+    assert_int_equal(machine_parked_total(scene.leader->machine), 1);
+}
+
+static void without_an_archive_only_a_real_shortage_ends_the_wait_for_packs(void **state)
 {
     (void)state;
     struct broker *leader = &scene.leader->broker;
-    scene.down = true;
-    scene_send("T", "", "one");
-    scene_grow(3);
+    scene_topic("T", "+reserve.time=unlimited");
+    grow_without_packs();
     fill_disks(true);
     leader->disk_full = leader->keeps_space = true;
-    scene_advance(4000);
+    scene.harness->block_reads = true; // The packer gets nowhere.
+    harness_advance(scene.harness, 30000);
     assert_int_equal(scene_cut_segment(), 0);
     leader->keeps_space = false;
-    scene_advance(2000);
+    harness_advance(scene.harness, 2000);
     assert_int_equal(scene_cut_segment(), 1);
+    scene.harness->block_reads = false;
 }
 
 static void full_disks_leave_a_counted_gap_and_keep_older_history(void **state)
@@ -147,10 +246,10 @@ static void full_disks_leave_a_counted_gap_and_keep_older_history(void **state)
     scene.down = false;
     assert_string_equal(scene_bodies(scene_pop(0).body), "one lost three");
     scene.down = true;
-    fill_disks(true);
-    scene_advance(8000);
+    scene_advance(8000); // Uploads have now been failing for more than 10 seconds.
     assert_int_equal(scene_cut_segment(), 2);
-    scene_advance(4000);
+    fill_disks(true);
+    scene_advance(2000);
     assert_int_equal(scene_cut_segment(), 3);
     assert_int_equal(machine_early_deletion(scene.leader->machine).messages, 2); // And a filler.
     fill_disks(false);
@@ -370,7 +469,15 @@ int main(void)
         TEST(the_local_age_trims_and_the_total_age_deletes),
         TEST(a_backup_that_stands_still_keeps_the_packs_that_it_needs),
         TEST(without_a_local_limit_only_full_disks_send_history_to_the_archive),
-        TEST(keeping_space_for_a_relocation_does_not_end_the_wait_for_packs),
+        TEST(rejecting_sends_does_not_end_the_wait_for_an_archive),
+        TEST(a_segment_that_fills_slowly_gets_its_packs),
+        TEST(a_slow_upload_is_awaited_even_after_a_failed_one),
+        TEST(a_trim_gives_up_a_backup_only_if_it_fails_under_this_leader),
+        TEST(a_failing_backup_costs_no_message_whose_pack_can_be_written),
+        TEST(relocation_takes_no_space_while_the_trim_waits_for_packs),
+        cmocka_unit_test_setup_teardown(
+            without_an_archive_only_a_real_shortage_ends_the_wait_for_packs, scene_open,
+            scene_close),
         TEST(full_disks_leave_a_counted_gap_and_keep_older_history),
         TEST(full_disks_delete_no_cold_message_while_its_segment_must_stay),
         TEST(an_archive_that_is_down_moves_no_consumer_and_stops_nothing_local),
