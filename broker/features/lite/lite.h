@@ -1,5 +1,9 @@
-/* Lite topics and LMQs: very many small queues that share their messages with an ordinary topic.
- * This is what the trunk wires in; README.md describes the parts. Loop thread only. */
+/* Lite topics and LMQs (light message queues) are very many small queues, for example one per
+ * device. They are too many to be topics, which stay in memory. So a message is stored once, in an
+ * ordinary topic, and each small queue holds only references to it, in paged rows.
+ *
+ * This header declares the functions that the trunk calls; README.md describes the parts. Loop
+ * thread only. */
 #ifndef BROKER_FEATURES_LITE_LITE_H
 #define BROKER_FEATURES_LITE_LITE_H
 
@@ -9,7 +13,7 @@
 
 extern const struct service lite_service;
 
-/* From apply. */
+/* The state machine calls these three hooks while it applies an operation. */
 void lite_on_result(struct broker *broker, const struct operation *operation,
                     const struct operation_result *result);
 void lite_on_topic_deleted(struct broker *broker, const struct topic *topic);
@@ -20,7 +24,8 @@ enum status process_lite_pop(struct broker *broker, struct request *request);
 enum status process_lite_settle(struct broker *broker, struct request *request);
 enum status process_lite_list(struct broker *broker, struct request *request);
 
-/* Whether a request of RocketMQ's is about an LMQ, and so for process_lmq() instead. */
+/* Whether a RocketMQ request names an LMQ, and so must go to process_lmq() instead of its usual
+ * handler. */
 bool lmq_is_meant(const struct broker *broker, const struct command *command);
 enum status process_lmq(struct broker *broker, struct request *request);
 

@@ -1,7 +1,10 @@
-/* The cluster record: the topology, users and settings that all broker groups share. This is what
- * the trunk wires in; README.md describes the parts. Loop thread only, unless a section says
- * otherwise.
- */
+/* Broker groups have separate logs, but must share one topology, one set of users and cluster-wide
+ * settings. The cluster record holds these in one more Raft group, the metadata group, whose leader
+ * is the controller. Each broker group copies the record into its own log, so it keeps serving
+ * while the metadata group is down.
+ *
+ * This header declares the functions that the trunk calls; README.md describes the parts. Loop
+ * thread only, unless a section says otherwise. */
 #ifndef BROKER_FEATURES_RECORD_RECORD_H
 #define BROKER_FEATURES_RECORD_RECORD_H
 
@@ -19,55 +22,60 @@ struct steward;
 
 extern const struct service cluster_service;
 
-/* The metadata group's leader serves these. Its followers and broker groups pass them on. */
+/* Handles a request to the cluster record. The metadata group's leader serves it, while its
+ * followers and broker groups forward it. */
 enum status process_record(struct broker *broker, struct request *request);
 
-/* Whether the group's part in the cluster lets it serve a request.
- * Errors, with a remark: STATUS_NOT_SUPPORTED  the metadata group has no messages;
- *                        STATUS_NO_PERMISSION  a group that is being retired takes no sends. */
+/* Checks whether this group's role in the cluster lets it serve the request. Errors, with a remark:
+ *   STATUS_NOT_SUPPORTED  this is the metadata group, which has no messages
+ *   STATUS_NO_PERMISSION  the group is being retired, and takes no sends */
 WARN_UNUSED enum status record_admits(const struct broker *broker, struct request *request);
 
 enum status process_news(struct broker *broker, struct request *request);
 enum status process_roster(struct broker *broker, struct request *request);
 enum status process_catch_up(struct broker *broker, struct request *request);
 
-/* Writes the member `groups`: the listed groups of the node's topology, and configured ones that
- * the topology lacks. */
+/* Writes the JSON member `groups`, which names the broker groups that should be running: those that
+ * the node's topology shows in routes, and configured ones that the topology lacks. */
 void roster_put(const struct broker *broker, struct json_writer *json);
 
 /* --- A replica that has been away (requests/catch_up.h) -------------------------------------- */
 
 /* Whether this replica may have missed changes of users or deletions of topics. */
 bool catch_up_is_behind(const struct broker *broker);
-/* The host has opened the machine from a checkpoint. */
+/* Call when the host has opened the state machine from a checkpoint. A broker group's replica then
+ * counts as behind until it has caught up. */
 void catch_up_begin(struct broker *broker);
 void catch_up_on_state(struct broker *broker);
 void catch_up_on_result(struct broker *broker, const struct operation *operation);
 
-/* Is this a replica of the cluster's only broker group that has data, and has long had no leader?
- */
+/* Whether this replica belongs to the cluster's only broker group, has data, and has had no leader
+ * for two election timeouts. */
 bool catch_up_is_survivor(const struct broker *broker);
 
-/* Copies the request of a local channel, and dispatches it when the replica has caught up, or
- * rejects it after leaderWaitMs. Returns STATUS_PENDING, or STATUS_NO_LEADER if too much waits. */
+/* Holds a copy of a local client's request, and dispatches it once the replica has caught up, or
+ * rejects it after leaderWaitMs. Returns STATUS_PENDING, or STATUS_NO_LEADER if too many bytes are
+ * held already. */
 enum status catch_up_hold(struct broker *broker, struct request *request);
 
-/* Is this a signed request of a local client, whose user this replica may know wrongly? */
+/* Whether this is a local client's signed request, and this replica's copy of the signing user may
+ * be out of date. */
 bool user_inquiry_applies(const struct broker *broker, const struct request *request);
 
-/* Copies the request, and dispatches it again. False if too many wait. Those that the replica's own
- * copy has `verified` have places of their own. */
+/* Holds a copy of the request, asks other replicas for its user, and then dispatches it again.
+ * Returns false if too many requests wait. The limit is higher if this replica's own copy of the
+ * user has `verified` the request. */
 WARN_UNUSED bool user_inquiry_begin(struct broker *broker, const struct request *request,
                                     bool verified);
 
 /* --- The node's files; these block ----------------------------------------------------------- */
 
-/* The caller frees the result. NULL if there is no usable file; one that cannot be read or decoded
- * is logged, if `log` is not NULL. */
+/* Reads the node's stored topology; the caller frees the result. Returns NULL if there is no usable
+ * file. A file that cannot be read or decoded is logged, unless `log` is NULL. */
 struct topology *topology_file_load(const struct settings *settings, const struct log *log);
 
-/* Whether the node is configured as the only member of a group, which it would found again on a new
- * disk. */
+/* Whether the node is configured as the only member of some broker group, and so would create that
+ * group anew after losing its disk. */
 bool settings_found_alone(const struct settings *settings);
 
 /* Whether the node may take the metadata group's ports (io/metadata_ports.h). Ask before each start
@@ -77,25 +85,26 @@ bool metadata_ports_usable(struct metadata_ports *ports, const struct group_sett
 
 /* --- The steward, which runs the replicas that the topology calls for; main thread ----------- */
 
-/* Everything is borrowed for life. */
+/* The steward borrows all of these for its whole lifetime. */
 struct steward_options {
     const struct settings *settings;
     struct node_board *board;
     struct acl_files *acl_files; /* May be NULL. */
-    uint64_t descriptors;        /* As in node_replicas_options. */
+    /* The file descriptors to divide among the groups; 0 leaves the budget as it is. */
+    uint64_t descriptors;
 };
 
-/* Load the stored topology and start the replicas; waits for no other node.
- * Errors (logged; nothing runs): as node_replicas_boot(). */
+/* Loads the stored topology and starts the node's replicas, without waiting for other nodes. After
+ * an error, which is logged, nothing runs. Errors: those of node_replicas_boot(). */
 WARN_UNUSED enum status steward_start(const struct steward_options *options, struct steward **out);
 
 /* Call after settings_reload(). */
 void steward_reloaded(struct steward *steward);
 
-/* They belong to the steward's thread; a simulator may look at them. */
+/* Returns the node's replicas, for a simulator to inspect. They belong to the steward's thread. */
 const struct node_replicas *steward_replicas(const struct steward *steward);
 
-/* Stop all replicas in an orderly way, wait for them, and free the steward. */
+/* Stops all replicas in an orderly way, waits for them, and frees the steward. */
 void steward_stop(struct steward *steward);
 
 #endif

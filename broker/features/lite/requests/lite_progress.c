@@ -1,4 +1,5 @@
-/* Says where one message of a lite topic lies from a consumer group's point of view. */
+/* Returns the state of the message at `position` of a lite topic for one consumer group: "gone",
+ * "passed", "acknowledged" or "ahead". Fills in `progress` if the message is in delivery. */
 #include "broker/core/hooks.h"
 #include "broker/features/lite/state/lite_state.h"
 

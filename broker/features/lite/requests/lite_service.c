@@ -1,4 +1,4 @@
-/* The lite service's life, and its requests that wait. */
+/* The lite service's hooks into the broker, and the parking and waking of long-polling requests. */
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/positions/positions.h"
 #include "broker/features/lite/lite.h"
@@ -43,7 +43,8 @@ enum status lite_propose(struct broker *broker, enum operation_type type,
 
 void lite_queue_key(struct lite_place place, struct buf *out)
 {
-    lite_client_key(slice_text(""), place.topic, place.name, out); // No group has an empty name.
+    // This cannot collide with a client's key, because no consumer group has an empty name.
+    lite_client_key(slice_text(""), place.topic, place.name, out);
 }
 
 bool lite_wait_park(struct broker *broker, struct lite_wait *wait, struct slice key,
@@ -58,8 +59,8 @@ bool lite_wait_park(struct broker *broker, struct lite_wait *wait, struct slice 
     return true;
 }
 
-/* The request is resumed at the end of a turn. If its channel has closed, its owner frees it then.
- */
+/* Schedules a parked request to be resumed at the end of a loop iteration. If its channel has
+ * closed, the request's owner frees it then. */
 static void unpark(struct wait_entry *entry)
 {
     struct lite_service *service = CONTAINER_OF(entry->list, struct lite_service, waits);
@@ -89,7 +90,8 @@ static void wake_until(struct lite_service *service, uint64_t now_ms)
     }
 }
 
-/* Those that become due meanwhile wait for the next turn. */
+/* Resumes a bounded number of woken requests. Requests that are woken meanwhile wait for the next
+ * loop iteration. */
 static void resume_some(struct broker *broker)
 {
     enum { RESUMED_MAX = 1024 };
@@ -158,7 +160,8 @@ void lite_on_result(struct broker *broker, const struct operation *operation,
     }
 }
 
-/* If this notice is lost, the client's next list of subscriptions brings another. */
+/* Tells a client that another client has taken over one of its lite topics. If this notice is lost,
+ * the client's next full list of subscriptions triggers another. */
 void lite_on_lost(void *context, const struct lite_client *client, struct slice name)
 {
     struct broker *broker = context;

@@ -1,5 +1,6 @@
-/* The leader's housekeeping: it names the lite queues that retention has reached or that may have
- * expired, and the clients that have gone silent. Apply decides what a sweep removes. */
+/* The leader's housekeeping for lite topics and LMQs. It proposes a LITE_SWEEP for each queue that
+ * retention has reached or that may have expired, and unsubscribes clients that have gone silent.
+ * Apply decides which entries a sweep removes. */
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
@@ -12,23 +13,28 @@ enum {
     LOOK_PERIOD_MS = 1000,
     SPACES_PER_LOOK = 256,
     SWEEPS_PER_LOOK = LIMITS_PICK(256, 4),
-    /* Each sweep of a long queue deletes hundreds of rows, so these are fewer. */
+    /* The limit per scan for sweeps that follow retention. It is lower because such a sweep of a
+     * long queue deletes hundreds of rows. */
     CUT_SWEEPS_PER_LOOK = LIMITS_PICK(64, 2),
     LAPSE_PERIOD_MS = 5000,
     LAPSES_PER_LOOK = 16,
-    SILENCE_MAX_MS = 180000, /* SDKs list their subscriptions every 30 seconds. */
+    /* A client that is silent for this long loses its subscriptions. SDKs resend their
+     * subscriptions every 30 seconds. */
+    SILENCE_MAX_MS = 180000,
 };
 
 struct look {
     size_t count;
     bool full;
-    struct operation_lite sweeps[SWEEPS_PER_LOOK]; /* They borrow paged keys. */
+    /* The sweeps to propose. Their queue names point into the keys of paged rows. */
+    struct operation_lite sweeps[SWEEPS_PER_LOOK];
 };
 
 static uint64_t expiration_ms(const struct broker *broker, const struct lite_space *space)
 {
     const struct topic *topic = machine_topic_find(broker->machine, name_slice(&space->topic));
-    // Apply would count a step of the clock that is not logged yet as age.
+    // Nothing expires while a clock jump is not logged yet, because apply would count the jump as
+    // idle time.
     int64_t minutes =
         topic == NULL || broker->timekeeper.unlogged_ms != 0 || live_retention_paused(&broker->live)
             ? 0
@@ -67,14 +73,15 @@ static const struct map_node *next_in_turn(const struct map *map, const struct m
                                            : CONTAINER_OF(node->order.next, struct map_node, order);
 }
 
-/* The LMQs are listed by the topic of their first entry. Returns the feed whose turn is next. */
+/* Collects sweeps for the LMQs, which are indexed by the topic of their first entry. Returns the id
+ * of the topic at which the next scan starts. */
 static uint64_t look_at_feeds(const struct broker *broker, struct look *look)
 {
     const struct map *feeds = lmq_feeds(broker->machine);
     const struct map_node *node =
         map_find(feeds, slice_of(&broker->lite->next_feed, sizeof broker->lite->next_feed));
     node = node == NULL ? map_first(feeds) : node;
-    // Half of the sweeps stay for the lite topics.
+    // The LMQs get only half of the sweeps, so that the other half remains for lite topics.
     size_t max = CUT_SWEEPS_PER_LOOK / 2;
     for (size_t i = 0; i < feeds->count && i < SPACES_PER_LOOK && look->count < max; i++) {
         struct paged_walk walk;
@@ -108,7 +115,7 @@ static bool attempt_look(struct broker *broker, void *context)
     uint64_t next_feed = look_at_feeds(broker, &look);
     bool feeds_remain = look.full;
     look.full = false;
-    // The topics take turns.
+    // Start at the parent topic where the last scan stopped, so that all topics get their turn.
     const struct map *spaces = lite_spaces(broker->machine);
     const struct map_node *node = map_find(spaces, buf_slice(&service->next_space));
     node = node == NULL ? map_first(spaces) : node;
@@ -142,7 +149,8 @@ static void begin_look(struct broker *broker)
     store_attempt(broker, attempt_look, NULL, 0, 0);
 }
 
-/* A new leader has heard of nobody yet, and gives all of them the full time. */
+/* Unsubscribes clients that have been silent for SILENCE_MAX_MS. A new leader has not heard from
+ * any client yet, so it restarts the timeout for all of them. */
 static void remove_silent(struct broker *broker, uint64_t now_ms)
 {
     size_t count = 0;

@@ -1,11 +1,12 @@
 /* Gives a replayed message of a lite topic only to a client that reads that lite topic.
  *
- * The message waits in its group's retry topic, where only reading it shows whose it is. A pop by
- * another client releases it with a mark of its lite topic, so it is read in vain only once, and
- * follows a change of owner. A consumer of the whole parent topic takes every mark.
+ * The message waits in its consumer group's retry topic, where only reading it reveals its lite
+ * topic. If the wrong client pops it, the broker releases it with a mark that identifies the lite
+ * topic. So the message is read in vain only once, and it still reaches a new owner of the lite
+ * topic. A consumer of the whole parent topic accepts every mark.
  *
- * A mark has the upper half of its parent's pop_origin(), and an even hash of its name below. The
- * marks of whole topics are odd. */
+ * A mark's upper 32 bits come from the parent topic's pop_origin(), and its lower bits are an even
+ * hash of the lite topic's name. The marks of ordinary topics are odd. */
 #include "broker/core/hooks.h"
 
 #include "broker/core/broker.h"
@@ -23,8 +24,9 @@ struct wanted {
     const struct machine *machine;
     uint64_t origin;
     bool all;
-    const struct lite_client *client; /* NULL: it has no subscription. */
-    uint64_t *marks;                  /* Sorted; NULL until a marked message is met. */
+    const struct lite_client *client; /* The popping client, or NULL if it has no subscription. */
+    /* The sorted marks of the client's lite topics. NULL until a marked message is found. */
+    uint64_t *marks;
     size_t count;
 };
 

@@ -1,5 +1,6 @@
-/* RAFTMQ_LITE_SYNC (7190), RAFTMQ_LITE_SETTLE (7192).
- * Source: LiteSubscriptionRegistryImpl, AckMessageProcessor, ChangeInvisibleTimeProcessor. */
+/* Serves RAFTMQ_LITE_SYNC (7190), which changes a client's lite subscriptions, and
+ * RAFTMQ_LITE_SETTLE (7192), which acknowledges or postpones a delivery. Apache's counterparts are
+ * LiteSubscriptionRegistryImpl, AckMessageProcessor and ChangeInvisibleTimeProcessor. */
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
@@ -9,7 +10,9 @@
 #include "common/remoting/names.h"
 #include "common/remoting/pop_handle.h"
 
-enum { PARTIAL_NAMES_MAX = 256 /* Each may read the store and move an offset. */ };
+/* The most lite topics that one request may add or remove. Each may need a store read and an offset
+ * change. */
+enum { PARTIAL_NAMES_MAX = 256 };
 
 enum status lite_read_client(struct broker *broker, struct request *request,
                              struct operation_lite *lite)
@@ -50,12 +53,13 @@ enum status lite_read_client(struct broker *broker, struct request *request,
 
 struct sync {
     struct operation_lite operation;
-    struct slice attributes; /* The group's. */
+    struct slice attributes; /* The consumer group's attributes. */
     const struct lite_client *client;
-    struct slice start; /* Empty, or where an ADD begins. */
+    /* Where an added subscription starts: "time", "tail", "offset", or empty for the default. */
+    struct slice start;
     int64_t start_value;
     size_t listed;
-    size_t known; /* Listed, and subscribed already. */
+    size_t known; /* How many of the listed lite topics the client already subscribes to. */
 };
 
 static bool next_name(struct slice *rest, struct slice *name)
@@ -119,7 +123,8 @@ static bool is_set(const struct sync *sync, const char *attribute)
     return slice_equals_text(group_attribute(sync->attributes, attribute), "true");
 }
 
-/* Where the request puts the group in one queue; -1: it stays. */
+/* Finds the offset to which the request moves the consumer group in one lite topic. *offset is -1
+ * if the group stays where it is. */
 static enum status find_start(const struct broker *broker, const struct sync *sync,
                               struct lite_place place, int64_t *offset)
 {
@@ -155,7 +160,8 @@ static enum status find_start(const struct broker *broker, const struct sync *sy
     return slice_equals_text(sync->start, "offset") ? STATUS_OK : STATUS_INVALID_ARGUMENT;
 }
 
-/* They precede the subscription, so that no pop comes between. */
+/* Proposes the offset changes that a subscription change implies. They precede the subscription in
+ * the log, so that no pop sees the new subscription with the old offset. */
 static enum status propose_seeks(struct broker *broker, const struct sync *sync)
 {
     int64_t offsets[PARTIAL_NAMES_MAX] = {0};
@@ -179,7 +185,8 @@ static enum status propose_seeks(struct broker *broker, const struct sync *sync)
     return status;
 }
 
-/* Most lists are the same as 30 seconds ago, and need no entry. */
+/* Whether a client's full list of subscriptions matches the state, and so needs no log entry. Most
+ * lists are the same as 30 seconds earlier. */
 static bool changes_nothing(const struct broker *broker, const struct sync *sync)
 {
     if (sync->operation.action != LITE_SYNC_REPLACE || sync->known != sync->listed) {
@@ -229,7 +236,8 @@ static void put_names(const struct broker *broker, const struct lite_client *cli
     }
 }
 
-/* As a full list of what it has and what is new. */
+/* Serves LITE_SYNC_MERGE by proposing a LITE_SYNC_REPLACE that lists the client's current
+ * subscriptions plus the new ones. */
 static enum status merge(struct broker *broker, const struct sync *sync,
                          const struct waiter *waiter)
 {
@@ -321,7 +329,7 @@ enum status process_lite_settle(struct broker *broker, struct request *request)
             (uint64_t)invisible_ms < INVISIBLE_MAX_MS ? (uint64_t)invisible_ms : INVISIBLE_MAX_MS;
         settle.duration_ms = undelivered ? 0 : settle.duration_ms;
     }
-    // As in an ordered pop, an acknowledgement may be repeated.
+    // Acknowledging a delivery that has already ended succeeds, as it does for an ordered pop.
     const struct waiter waiter = {.done = invisible_ms < 0 ? reply_deleted : on_changed,
                                   .to = request->to};
     return lite_propose(broker, OPERATION_LITE_SETTLE, &settle, &waiter);

@@ -1,4 +1,5 @@
-/* RAFTMQ_LITE_LIST (7193): a page of a topic's lite topics, or of the LMQs, with their lag. */
+/* Serves RAFTMQ_LITE_LIST (7193), which returns one page of a parent topic's lite topics, or of the
+ * LMQs, with the consumer groups' lag. */
 #include "broker/core/access/access.h"
 #include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
@@ -16,14 +17,16 @@ struct listing {
     struct slice groups[GROUPS_LISTED_MAX];
 };
 
-/* A group's offsets and subscribers need the same right here as in its own statistics. */
+/* Whether the user may see a consumer group's offsets and subscribers. That takes the same
+ * permission as the group's own statistics. */
 static bool may_see(const struct broker *broker, const struct request *request, struct slice group)
 {
     return access_allows_group(broker, &request->channel->principal, request->command->code,
                                ACL_GET, group);
 }
 
-/* The first ones by name that are bound to the topic, and that the user may see. */
+/* Finds the first GROUPS_LISTED_MAX consumer groups, by name, that are bound to the topic and that
+ * the user may see. */
 static void find_groups(const struct broker *broker, const struct request *request,
                         struct listing *listing)
 {
@@ -55,7 +58,7 @@ static void put_group(const struct broker *broker, struct lite_place place, stru
     struct lite_queue queue;
     struct lite_cursor cursor;
     if (lite_cursor_read(broker->machine, place, group, &queue, &cursor) != STATUS_OK) {
-        return; // The scope has the reason.
+        return; // The current index_scope has recorded the failed read.
     }
     int64_t acked = 0;
     for (uint32_t i = 0; i < cursor.count; i++) {

@@ -1,7 +1,9 @@
-/* RAFTMQ_LITE_POP (7191): messages of the lite topics that one client subscribes to.
+/* Serves RAFTMQ_LITE_POP (7191), which delivers messages from the lite topics that one client
+ * subscribes to.
  *
- * It looks only at the subscriptions that apply has marked as ready, and puts those to rest that
- * have nothing, so its work does not grow with the idle ones. Source: PopLiteMessageProcessor. */
+ * A pop examines only the subscriptions that apply has marked as ready, and clears that mark on
+ * those without messages, so idle subscriptions cost it nothing. Apache's counterpart is
+ * PopLiteMessageProcessor. */
 #include "broker/core/access/access.h"
 #include "broker/core/channel/response_room.h"
 #include "broker/core/produce/dead_letter.h"
@@ -21,22 +23,26 @@
 #include <stdlib.h>
 
 enum {
-    LOOKS_MAX = LIMITS_PICK(64, 2), /* Subscriptions in one turn. */
+    /* The most subscriptions that a pop examines in one loop iteration. */
+    LOOKS_MAX = LIMITS_PICK(64, 2),
     REFUSALS_MAX = 8,
-    /* How long a subscription rests while an operation on its queue is under way, or after one that
-     * failed. One that succeeds ends the rest. */
+    /* How long pops skip a subscription while an operation on its queue is under way, or after such
+     * an operation has failed. A successful operation ends the pause early. */
     PAUSE_MS = 200,
     NOT_OWNER_PAUSE_MS = 5000,
-    LATE_MAX_MS = 500, /* After its deadline, the client has given up. */
+    /* A pop this long past its deadline takes no messages, because the client has stopped
+     * waiting. */
+    LATE_MAX_MS = 500,
 };
 
-/* An operation on a group's cursor is under way. */
+/* Marks that an operation on a consumer group's offset in one lite queue is under way, so that
+ * other pops skip that queue. */
 struct lane {
     struct map_node node;
     uint8_t key[];
 };
 
-/* What the pop takes of one queue. */
+/* The messages that a pop takes from one lite queue. */
 struct part {
     uint8_t name[LITE_NAME_MAX];
     size_t name_size;
@@ -52,12 +58,12 @@ struct lite_pop {
     struct name group;
     struct name topic;
     struct name client;
-    uint32_t messages_max; /* 0: it is only to be told. */
+    uint32_t messages_max; /* If 0, the client only wants to know whether there are messages. */
     uint64_t invisible_ms;
     uint64_t attempt;
     uint64_t deadline_ms;
     uint32_t refusals;
-    struct taking *taking; /* From its proposal on. */
+    struct taking *taking; /* The chosen messages. NULL until the pop is proposed. */
 };
 
 struct taking {
@@ -117,7 +123,8 @@ static void lane_leave(struct broker *broker, struct lane *lane)
 
 struct burial {
     struct lane *lane;
-    struct operation_lite settle; /* Borrows the lane's key. */
+    /* The LITE_SETTLE operation to propose. Its names point into the key of `lane`. */
+    struct operation_lite settle;
     uint32_t deliveries;
 };
 
@@ -143,7 +150,8 @@ static void on_read_for_burial(struct broker *broker, void *context, enum status
         proposer_add(&broker->proposer,
                      &(struct waiter){.done = on_buried, .context = burial->lane});
     } else {
-        if (status == STATUS_NOT_FOUND && !broker->stopping) { // Retention has taken it.
+        // Retention has deleted the message, so acknowledge it without a dead-letter copy.
+        if (status == STATUS_NOT_FOUND && !broker->stopping) {
             burial->settle.action = LITE_SETTLE_ACK;
             (void)lite_propose(broker, OPERATION_LITE_SETTLE, &burial->settle, NULL);
         }
@@ -153,7 +161,8 @@ static void on_read_for_burial(struct broker *broker, void *context, enum status
     free(burial);
 }
 
-/* Moves the queue's first message to the dead-letter topic. */
+/* Moves the consumer group's first unacknowledged message in a lite queue to the dead-letter
+ * topic. */
 static void bury(struct broker *broker, const struct operation_lite *on,
                  const struct lite_cursor *cursor, const struct lite_entry *entry)
 {
@@ -214,7 +223,8 @@ static void add_part(const struct broker *broker, const struct lite_pop *pop, st
     taking->full |= taking->count >= pop->messages_max;
 }
 
-/* Takes what the subscription has, or puts it to rest. A read that fails leaves it as it is. */
+/* Adds the subscription's available messages to `taking`, or marks the subscription as not ready.
+ * After a failed store read the subscription stays ready. */
 static void look_at(struct broker *broker, const struct lite_pop *pop,
                     struct lite_subscription *subscription, struct taking *taking)
 {
@@ -261,7 +271,8 @@ static void look_at(struct broker *broker, const struct lite_pop *pop,
 static void choose(struct broker *broker, const struct lite_pop *pop, struct lite_client *client,
                    struct taking *taking)
 {
-    // A repeated attempt may take back what it was given, which rests until its time is over.
+    // A retried pop may take back the messages of its first try. Their subscriptions are paused
+    // until the invisible time ends, so make all paused subscriptions ready.
     bool repeats = pop_same_attempt(pop->attempt, client->last_attempt);
     lite_client_rouse(client, repeats ? UINT64_MAX : broker_now_ms(broker));
     client->last_attempt = repeats ? 0 : client->last_attempt;
@@ -292,7 +303,7 @@ static void fail(struct broker *broker, struct lite_pop *pop, enum status status
     pop_free(broker, pop);
 }
 
-/* Without messages. */
+/* Responds without messages, and frees the pop. */
 static void respond(struct broker *broker, struct lite_pop *pop, bool has_some)
 {
     struct command response;
@@ -302,8 +313,9 @@ static void respond(struct broker *broker, struct lite_pop *pop, bool has_some)
     pop_free(broker, pop);
 }
 
-/* No consumer has seen them. If a suspension fails, the deliveries count as attempts. True if the
- * last one was proposed, with the waiter `last`. */
+/* Proposes `action` for each popped message, none of which a consumer has seen. If a suspension
+ * fails, the delivery counts against the retry limit. Returns true if the last operation was
+ * proposed, with `last` as its waiter. */
 static bool settle_all(struct broker *broker, const struct lite_pop *pop, uint8_t action,
                        uint64_t after_ms, const struct waiter *last)
 {
@@ -342,8 +354,9 @@ static void on_stepped(struct broker *broker, const struct waiter *waiter,
     try_again(broker, waiter->context);
 }
 
-/* Retention has taken one of the messages, perhaps above the horizon. Only a single read tells
- * which, and that one must not hold up its queue. */
+/* Handles a popped message that retention has deleted, which must not block its queue. Only reading
+ * one message at a time shows which is missing. So the pop is retried with a single message, and
+ * that is acknowledged if it is the missing one. */
 static void step_over_missing(struct broker *broker, struct lite_pop *pop)
 {
     pop->messages_max = 1;
@@ -428,7 +441,8 @@ static void on_popped(struct broker *broker, const struct waiter *waiter,
     }
 }
 
-/* All parts go into one entry, because a response has one pop time for all its handles. */
+/* Proposes a LITE_POP for each chosen lite queue. They all go into one log entry, because a
+ * response has one pop time for all its receipt handles. */
 static void propose(struct broker *broker, struct lite_pop *pop, struct lite_client *client,
                     const struct taking *chosen)
 {
@@ -465,7 +479,7 @@ static void propose(struct broker *broker, struct lite_pop *pop, struct lite_cli
     }
 }
 
-/* Until its deadline, or for wait_ms if that is less. */
+/* Parks the pop until its deadline, or for wait_ms if that ends sooner. */
 static void park(struct broker *broker, struct lite_pop *pop, uint64_t wait_ms)
 {
     uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
@@ -569,13 +583,14 @@ enum status process_lite_pop(struct broker *broker, struct request *request)
         .messages_max = (uint32_t)messages_max,
         .invisible_ms =
             (uint64_t)invisible_ms < INVISIBLE_MAX_MS ? (uint64_t)invisible_ms : INVISIBLE_MAX_MS,
-        // With the client in it, so that no other can take over a batch by its attempt.
+        // The client id is hashed in, so that another client cannot take over a batch by using the
+        // same attempt id.
         .attempt = attempt.size == 0
                        ? POP_ORDERED_NO_ID
                        : (map_hash(attempt) ^ map_hash(names.client)) | (POP_ORDERED_NO_ID + 1),
         .deadline_ms = wait_deadline_ms(broker, request, poll_ms),
     };
-    // They fit: lite_read_client() has checked them.
+    // The names fit, because lite_read_client() has checked their lengths.
     (void)name_set(&pop->group, names.group);
     (void)name_set(&pop->topic, names.topic);
     (void)name_set(&pop->client, names.client);

@@ -1,7 +1,7 @@
-/* Pulls and offset requests whose topic is an LMQ, or a lite topic under its LMQ name.
+/* Serves pulls and offset requests whose topic is an LMQ, or a lite topic under its LMQ name.
  *
- * Every such topic counts as existing, with one queue. Source: PullMessageProcessor,
- * LmqTopicConfigManager, LmqConsumerOffsetManager. */
+ * Every such topic counts as existing, with one queue. Apache's counterparts are
+ * PullMessageProcessor, LmqTopicConfigManager and LmqConsumerOffsetManager. */
 #include "broker/core/access/access.h"
 #include "broker/core/consume/pull_check.h"
 #include "broker/core/metadata/auto_create.h"
@@ -31,8 +31,10 @@ enum { SCAN_MAX = READ_MESSAGES_MAX };
 
 struct lmq_pull {
     struct lite_wait wait;
-    struct name topic;   /* As asked. */
-    struct name guarded; /* Whose rights and quotas count: the parent, or else the LMQ. */
+    struct name topic; /* The LMQ's name, as the request gives it. */
+    /* The topic whose access rules and quotas apply: a lite topic's parent, or else the LMQ
+     * itself. */
+    struct name guarded;
     struct name group;
     int64_t offset;
     struct puller puller;
@@ -40,21 +42,25 @@ struct lmq_pull {
     uint32_t messages_max;
     uint32_t bytes_max;
     uint64_t deadline_ms;
-    struct message_filter *filter; /* NULL: all. */
-    /* What was found. */
+    struct message_filter *filter; /* The consumer's tag filter. NULL accepts all messages. */
+    /* The remaining members hold the result of scanning the queue. */
     int64_t first;
     int64_t end;
     int64_t next;
     uint32_t count;
     int64_t *offsets;
-    bool unfed[READ_MESSAGES_MAX]; /* The entry of an LMQ does not name its topic. */
+    /* For each message found, whether its LMQ entry lacks a topic id, as entries from before
+     * feature level 4 do. */
+    bool unfed[READ_MESSAGES_MAX];
 };
 
 static bool is_from_a_tool(const struct command *command)
 {
     struct slice list = {0};
     switch (command->code) {
-    case REQUEST_GET_CONSUME_STATS: // A list comes before the topic, also for the rights.
+    // A topicList overrides the topic field, also in the access check, so a request with one is not
+    // about an LMQ.
+    case REQUEST_GET_CONSUME_STATS:
         return !command_find(command, "topicList", &list) || list.size == 0;
     case REQUEST_GET_TOPIC_STATS_INFO:
     case REQUEST_GET_EARLIEST_MSG_STORETIME:
@@ -86,7 +92,7 @@ static bool is_from_a_consumer(const struct command *command)
 bool lmq_is_meant(const struct broker *broker, const struct command *command)
 {
     struct slice topic;
-    // An ordinary topic may have such a name.
+    // An ordinary topic may also have a name with the LMQ prefix, and it takes precedence.
     return (is_from_a_consumer(command) || is_from_a_tool(command)) &&
            command_find(command, "topic", &topic) && slice_starts_with(topic, LMQ_PREFIX) &&
            machine_feature_level(broker->machine) >= FEATURE_LEVEL_3 &&
@@ -161,8 +167,8 @@ static void respond(struct broker *broker, struct lmq_pull *pull, int32_t code, 
     pull_free(pull);
 }
 
-/* A mirror imports queues side by side, so a message that it has deleted may lie above the horizon.
- */
+/* Whether a message that a mirror imported has been trimmed from its own queue. A mirror imports
+ * several queues at once, so the log position alone does not show that. */
 static bool is_trimmed(const struct machine *machine, const struct message *message)
 {
     const struct queue *queue = machine_queue_find(machine, message->topic, message->queue_id);
@@ -170,8 +176,9 @@ static bool is_trimmed(const struct machine *machine, const struct message *mess
            queue != NULL && message->queue_offset < queue->offset_first;
 }
 
-/* An entry from before feature level 4 does not name its topic, but its message does. A topic of
- * that name which fed no LMQ back then is a later one. */
+/* Whether a message that was read through an LMQ counts as deleted. `unfed` marks an LMQ entry from
+ * before feature level 4, which lacks a topic id. If the topic that the message names added nothing
+ * to LMQs back then, it is a later topic of the same name. */
 static bool is_deleted(const struct machine *machine, const struct message *message, bool unfed)
 {
     const struct topic *topic = machine_topic_find(machine, message->topic);
@@ -180,8 +187,9 @@ static bool is_deleted(const struct machine *machine, const struct message *mess
             (unfed && !topic_fed_lmqs(topic)) || is_trimmed(machine, message));
 }
 
-/* rocketmq-mqtt finds its offset by the place of its LMQ in one list, so both lists name only that.
- * A push consumer commits the message's own queue offset, so that is the LMQ's too. */
+/* Encodes a message for an LMQ's consumer. rocketmq-mqtt finds its offset by the LMQ's place in the
+ * dispatch list, so that list and the offset list name only this LMQ. A push consumer commits the
+ * message's queue offset, so that is set to the LMQ's offset too. */
 static void put_message(struct message message, struct slice lmq, int64_t offset, struct buf *out)
 {
     static const char *const replaced[] = {PROPERTY_MULTI_DISPATCH, PROPERTY_MULTI_OFFSET};
@@ -203,8 +211,9 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
                     size_t size)
 {
     struct lmq_pull *pull = context;
-    if (status == STATUS_NOT_FOUND &&
-        pull->count > 1) { // Some are deleted. Only those are skipped.
+    // Some of the messages are deleted. Retry with a single message, so that only deleted ones are
+    // skipped.
+    if (status == STATUS_NOT_FOUND && pull->count > 1) {
         pull->messages_max = 1;
         free(pull->offsets);
         pull->offsets = NULL;
@@ -224,7 +233,7 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     for (uint32_t i = 0, read = pull->count; i < read; i++) {
         struct message message;
         bool whole = message_decode(rest, &message, &size) == STATUS_OK;
-        ASSERT(whole); // The reader has checked its checksum.
+        ASSERT(whole); // read_messages() has verified the message's checksum.
         if (!is_deleted(broker->machine, &message, pull->unfed[i]) &&
             (pull->filter == NULL || tag_filter_accepts(&pull->filter->tags, rest))) {
             put_message(message, name_slice(&pull->topic), pull->offsets[i], &body);
@@ -242,7 +251,8 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     buf_close(&body);
 }
 
-/* The retained offsets; both are 0 if there is no such queue. */
+/* Reads the queue's first retained offset from since_ms on, and its end. Both are 0 if there is no
+ * such queue. */
 static enum status read_bounds(const struct broker *broker, struct lite_place place,
                                uint64_t since_ms, int64_t *first, int64_t *end)
 {
@@ -308,7 +318,8 @@ static void on_followed(struct broker *broker, const struct waiter *waiter,
     }
 }
 
-/* Sends the consumer to where its group was reset, or ends the reset once it has come there. */
+/* After an offset reset, redirects the consumer to the new offset. Once the consumer pulls from
+ * there, commits that offset, which ends the reset. */
 static void follow_reset(struct broker *broker, struct lmq_pull *pull, struct lite_place place,
                          int64_t offset)
 {
@@ -378,9 +389,11 @@ static bool attempt_pull(struct broker *broker, void *context)
     } else if (pull->offset == pull->end ||
                (pull->offset > pull->end &&
                 read_index_state(broker, &pull->read) != READ_INDEX_APPLIED)) {
-        park(broker, pull, place); // Beyond the end, this replica may be behind.
+        // A pull beyond the end also waits, because this replica may be behind.
+        park(broker, pull, place);
     } else if (pull->offset < pull->first || pull->offset > pull->end) {
-        pull->next = pull->first; // Beyond the end: the queue has gone, and begins anew.
+        // An offset beyond the end means that the queue was deleted and has restarted.
+        pull->next = pull->first;
         respond(broker, pull, RESPONSE_PULL_OFFSET_MOVED, slice_text(""));
     } else if (pull->count == 0) {
         respond(broker, pull, RESPONSE_PULL_RETRY_IMMEDIATELY, slice_text(""));
@@ -402,8 +415,8 @@ static void resume(struct broker *broker, struct lite_wait *wait)
     }
 }
 
-/* An LMQ is filtered only by tags, which the consumer checks again itself. So it gets every message
- * if no heartbeat has announced a valid filter. */
+/* Finds the pull's filter. An LMQ is filtered only by tags, which the consumer checks again itself.
+ * So the pull gets every message if no heartbeat has announced a valid filter. */
 static enum status find_filter(struct broker *broker, struct request *request,
                                const struct pull_header *header, const struct group_spec *group,
                                struct lmq_pull *pull)
@@ -424,7 +437,8 @@ static enum status find_filter(struct broker *broker, struct request *request,
     return status;
 }
 
-/* What a pull says of its group's progress never lowers the offset. */
+/* Commits the offset that a pull request carries, but only if that advances the consumer group's
+ * offset. */
 static enum status note_progress(struct broker *broker, const struct request *request,
                                  const struct operation_lite *seek)
 {
@@ -435,13 +449,15 @@ static enum status note_progress(struct broker *broker, const struct request *re
                          seek->group, &queue, &cursor);
     if (status == STATUS_OK && !cursor.moved && seek->offset > cursor.offset &&
         seek->offset <= queue.next && !commit_is_stale(broker, request, seek, &cursor)) {
-        (void)propose_commit(broker, *seek, NULL); // The next pull repeats it.
+        // A failure is harmless, because the next pull carries the offset again.
+        (void)propose_commit(broker, *seek, NULL);
     }
     return status == STATUS_OK || status == STATUS_NOT_FOUND ? machine_index_status(broker->machine)
                                                              : status;
 }
 
-/* `parent` is empty for an LMQ. The caller releases the pull's filter, also after an error. */
+/* Checks that the pull is allowed, and finds its filter. `parent` is empty for an LMQ. The caller
+ * releases the filter, even after an error. */
 static enum status check_pull(struct broker *broker, struct request *request,
                               const struct pull_header *header, struct slice parent,
                               struct lmq_pull *pull)
@@ -551,7 +567,8 @@ static enum status update_offset(struct broker *broker, struct request *request,
     }
     if (position_commit_is_consumers(request, on->group) &&
         commit_is_stale(broker, request, on, &cursor)) {
-        // A tool's commit is meant for the new queue, and a consumer's is not.
+        // Ignore a consumer's commit whose offset may date from before the queue's offsets were
+        // reused. A tool's commit always refers to the current queue.
         return position_commit_ignore(broker, request, on->group);
     }
     if (on->offset > queue.next) {
@@ -559,7 +576,7 @@ static enum status update_offset(struct broker *broker, struct request *request,
                             "offset %" PRId64 " is beyond the end of the LMQ, %" PRId64, on->offset,
                             queue.next);
     }
-    // A queue that does not exist has no offset but 0.
+    // If the queue does not exist, the offset can only be 0, so STATUS_NOT_FOUND counts as success.
     return propose_commit(broker, *on, &(struct waiter){.done = reply_deleted, .to = request->to});
 }
 

@@ -1,5 +1,5 @@
-/* What tools ask of an LMQ, or of a lite topic under its LMQ name: its offsets and lag, a reset,
- * and its deletion. Source: AdminBrokerProcessor. */
+/* Serves admin tools' requests about an LMQ, or a lite topic under its LMQ name: offsets, lag,
+ * offset reset and deletion. Apache's counterpart is AdminBrokerProcessor. */
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/machine/hooks.h"
 #include "broker/machine/state/feature.h"
@@ -12,11 +12,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* The queue that a request names. */
+/* The LMQ or lite topic that an admin request names. */
 struct subject {
     struct queue_name name;
     struct lite_place place;
-    struct lite_queue queue; /* Zeros if there is none. */
+    struct lite_queue queue; /* All zero if the queue does not exist. */
     int64_t first;           /* The first retained offset. */
 };
 
@@ -98,7 +98,8 @@ static void on_reset(struct broker *broker, const struct waiter *waiter,
     free(body);
 }
 
-/* With an offset: that one; else the first message of that time, or with a negative one the end. */
+/* Finds the target of an offset reset: the request's offset if it has one, or else the first
+ * message at or after its timestamp. A negative timestamp means the queue's end. */
 static enum status find_target(const struct broker *broker, struct request *request,
                                const struct subject *subject, int64_t *offset)
 {
@@ -168,7 +169,8 @@ static enum status reset(struct broker *broker, struct request *request,
 
 /* --- Deletion ----------------------------------------------------------------------------- */
 
-/* Each sweep is bounded, so they are repeated until this life of the queue is over. */
+/* The deletion of an LMQ in progress. One LITE_SWEEP removes a bounded number of rows, so it is
+ * repeated until the queue that was created at `born_position` is gone. */
 struct deletion {
     struct lite_wait wait;
     struct name topic;
@@ -216,7 +218,7 @@ static enum status delete_queue(struct broker *broker, struct request *request,
                                 const struct subject *subject)
 {
     if (subject->queue.next == 0) {
-        return STATUS_OK; // As for a topic: the caller wanted it gone.
+        return STATUS_OK; // Deleting a queue that does not exist succeeds, as it does for a topic.
     }
     if (command_is_rehearsal(request->command)) {
         buf_printf(&request->body, "{\"messages\":%" PRId64 "}",

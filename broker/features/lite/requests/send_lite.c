@@ -80,7 +80,8 @@ static enum status check_lmqs(struct broker *broker, struct request *request, st
     return status;
 }
 
-/* The LMQ name of a lite topic does not count: a message that was read has it. */
+/* Whether the message's dispatch list names an LMQ. A lite topic's LMQ name does not count, because
+ * a consumed message that is sent again still carries it. */
 static bool names_lmq(struct slice properties)
 {
     struct slice list = {0};
@@ -98,7 +99,8 @@ enum status send_lite_read(struct broker *broker, struct request *request,
                            struct operation_lite *lite)
 {
     *lite = (struct operation_lite){0};
-    // A retry keeps its properties, and must not be dispatched again.
+    // A retried or dead-letter message keeps its properties, but must not enter its lite queues
+    // again.
     if (!send_lite_asked(header->properties) || topic_is_retry(header->topic) ||
         topic_is_dead_letter(header->topic)) {
         return STATUS_OK;

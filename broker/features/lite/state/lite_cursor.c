@@ -1,10 +1,13 @@
-/* LITE_POP, LITE_SETTLE and LITE_SEEK: a consumer group's way through a lite queue.
+/* Applies LITE_POP, LITE_SETTLE and LITE_SEEK, which move a consumer group's cursor through a lite
+ * queue.
  *
  * As in an ordered pop, one batch is in delivery at a time, and only the failures of its first
- * message count against the retry limit. A handle stays valid until its message is popped again. */
+ * message count against the retry limit. A receipt handle stays valid until its message is popped
+ * again. */
 #include "broker/features/lite/state/lite_internal.h"
 
-/* Drops the first `steps` offsets, and the acknowledged ones behind them. */
+/* Moves the cursor forward by `steps` offsets, and then past any acknowledged messages that
+ * follow. */
 static void advance(struct lite_cursor *cursor, int64_t steps)
 {
     while (steps < cursor->count && cursor->slots[steps].state == LITE_SLOT_ACKED) {
@@ -21,7 +24,8 @@ enum status lite_cursor_read(const struct machine *machine, struct lite_place pl
                              struct slice group, struct lite_queue *queue,
                              struct lite_cursor *cursor)
 {
-    // Both are asked for at once, so that one load brings them.
+    // Request both rows before checking either result, so that one load from the store fetches
+    // both.
     enum status of_queue = lite_queue_read(machine, place, queue);
     enum status of_cursor = lite_cursor_get(machine, place, group, cursor);
     if (of_queue != STATUS_OK || of_cursor != STATUS_OK) {
@@ -129,7 +133,8 @@ static void acknowledge(struct lite_cursor *cursor, uint32_t slot, bool consumed
     cursor->slots[slot].state = LITE_SLOT_ACKED;
     if (slot == 0) {
         advance(cursor, 0);
-        // A consumer gets to the next message of its batch only if this one succeeded.
+        // A consumer reaches the next message of its batch only after this one has succeeded, so
+        // that message's first attempt starts now.
         cursor->attempts = consumed && cursor->count > 0 && cursor->slots[0].pop_ms == pop_ms;
     }
 }
@@ -185,7 +190,8 @@ static enum status cursor_seek(struct machine *machine, const struct operation *
         return STATUS_INVALID_ARGUMENT;
     }
     if (seek->action == LITE_SEEK_COMMIT && cursor.moved && seek->offset != cursor.offset) {
-        return STATUS_OK; // Its consumer has not heard of the reset yet.
+        // Ignore the commit, because the consumer has not learned of the offset reset yet.
+        return STATUS_OK;
     }
     cursor = (struct lite_cursor){.moved = seek->action == LITE_SEEK_RESET,
                                   .offset = seek->offset < queue.next ? seek->offset : queue.next};

@@ -1,4 +1,5 @@
-/* What each event of the machine does to lite topics and LMQs (state_kind.h). */
+/* Declares how each event of the state machine, such as a topic's deletion, affects lite topics and
+ * LMQs (state_kind.h). */
 #include "broker/features/lite/state/lite_life.h"
 #include "broker/machine/state_answers.h"
 
@@ -32,18 +33,20 @@ KIND(LITE,
     .log_trimmed = KEEPS(NO_LOG),
     .offset_reset = KEEPS(NO_GROUP),
     .progress_deleted = KEEPS(RUNS_ON),
-    .group_deleted = RUNS(lite_delete_group), /* Its subscriptions go. */
+    /* Deleting a consumer group deletes its lite subscriptions. */
+    .group_deleted = RUNS(lite_delete_group),
     .promoted = KEEPS(NO_POSITION),
     .carry = KEEPS("IMPORT dispatches the messages."),
     .remains = RUNS(lite_remains))
 
-/* What each topic has in the LMQs, and its delayed messages for them. */
+/* Each topic's count of LMQ entries, and its delayed messages that will enter LMQs. */
 KIND(LMQS,
     .checkpoint = RUNS(lmq_checkpoint),
     .hash = RUNS(lmq_hash),
     .close = KEEPS("It shares the memory of the lite topics."),
     .entry_ended = KEEPS(NO_EXPIRY),
-    .topic_deleted = DROPS(lmq_delete_topic), /* Its entries have the topic's id. */
+    /* The topic's LMQ entries stay, but count as deleted because they carry its id. */
+    .topic_deleted = DROPS(lmq_delete_topic),
     .topic_grown = KEEPS(BEGINS_EMPTY),
     .front_deleted = GOES(BELOW_HORIZON),
     .log_trimmed = KEEPS(NO_LOG),

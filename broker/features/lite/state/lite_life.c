@@ -1,4 +1,5 @@
-/* The lite queues' part in the machine's life. */
+/* Connects the lite queues to the state machine: open, close, load, hash, prefetch of rows, and
+ * deletion of topics and consumer groups. */
 #include "broker/features/lite/state/lite_internal.h"
 
 #include <stdlib.h>
@@ -39,7 +40,8 @@ void lite_foresee(const struct machine *machine, const struct operation *operati
     } else {
         status = lite_cursor_read(machine, place, lite->group, &queue, &cursor);
     }
-    (void)status; // The scope has noted a miss.
+    // This read only prefetches, and the current index_scope has recorded any cache miss.
+    (void)status;
 }
 
 void lite_delete_topic(struct machine *machine, struct topic *deleted)

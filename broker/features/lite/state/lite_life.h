@@ -1,4 +1,5 @@
-/* What the machine's frame does with its lite queues (lite_state.h). Private to broker/machine. */
+/* The functions through which the state machine and other add-ons append to, delete from,
+ * checkpoint, hash and close the lite queues (lite_state.h). Request handlers do not use them. */
 #ifndef BROKER_FEATURES_LITE_STATE_LITE_LIFE_H
 #define BROKER_FEATURES_LITE_STATE_LITE_LIFE_H
 
@@ -9,20 +10,23 @@ struct message;
 
 void lite_close(struct machine *machine);
 
-/* Appends to a queue, which begins at offset `first` if it is new. */
+/* Appends an entry to a lite queue. A queue that does not exist yet is created, starting at offset
+ * `first`. */
 void lite_append(struct machine *machine, struct lite_place place, const struct lite_entry *entry,
                  int64_t first);
 void lite_delete_topic(struct machine *machine, struct topic *deleted);
 void lite_delete_group(struct machine *machine, const struct operation *deletion);
 void lite_delete_cursors(struct machine *machine, struct slice group);
 
-/* These two cover the resident rows. */
+/* The checkpoint and the hash cover only the lite state that is kept in memory, not the paged
+ * rows. */
 void lite_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t lite_hash(const struct machine *machine);
 
 /* --- LMQs (lmq_feeds.h) ------------------------------------------------------------------- */
 
-/* The feed of a topic's entry that is about to be appended. */
+/* Returns the `feed` value for a new LMQ entry of this topic: the topic's id, or 0 below feature
+ * level 4. */
 uint64_t lmq_feed_for(struct machine *machine, struct topic *topic);
 void lmq_delete_topic(struct machine *machine, struct topic *deleted);
 void lmq_checkpoint(struct machine *machine, struct kv_batch *batch);

@@ -1,18 +1,19 @@
-/* LITE_MESSAGE and LITE_SWEEP: how lite queues come, grow and go.
+/* Applies LITE_MESSAGE and LITE_SWEEP, which create, extend and remove lite queues.
  *
- * A CUT does not touch them, or its work would grow with their number. Readers skip what it has
- * cut, and the leader's sweeps remove that later. A message does not move its queue in the list by
- * time either: a sweep that finds the queue in use files it anew.
+ * A CUT does not touch lite queues, or its work would grow with their number. Readers skip the
+ * entries that it has deleted, and the leader's sweeps remove them later. A new message does not
+ * move its queue in the index by time either: a sweep that finds the queue still in use does that.
  *
- * A queue that retention has emptied stays, with its cursors, or its next messages would have
- * offsets that its readers have passed. */
+ * A queue that retention has emptied stays, with its cursors. Otherwise its next messages would get
+ * offsets that its consumers have already passed. */
 #include "broker/features/lite/state/lite_internal.h"
 #include "broker/machine/hooks.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
 
-/* In apply, a read has only these two results. */
+/* Whether a read during apply found its row. Any result other than STATUS_OK or STATUS_NOT_FOUND
+ * calls machine_give_up(). */
 static bool found(struct machine *machine, enum status status)
 {
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
@@ -21,7 +22,8 @@ static bool found(struct machine *machine, enum status status)
     return status == STATUS_OK;
 }
 
-/* Moves a queue within a list by age; 0 stands for not being in it. */
+/* Moves a queue within the index by position or by time, from the value `was` to the value `is`. A
+ * value of 0 means that the queue is not in that index. */
 static void refile(struct machine *machine, struct key from, uint64_t was, struct key to,
                    uint64_t is)
 {
@@ -41,7 +43,8 @@ static void file_by_time(struct machine *machine, struct lite_place place, struc
     queue->filed_ms = time_ms;
 }
 
-/* Under its first entry; NULL takes it off the list. */
+/* Indexes the queue under the log position of its first entry, `front`. NULL removes the queue from
+ * that index. */
 static void file_by_position(struct machine *machine, struct lite_place place,
                              struct lite_queue *queue, const struct lite_entry *front)
 {
@@ -124,7 +127,8 @@ void lite_queues_foresee(const struct machine *machine, struct slice topic, stru
     struct lite_queue queue;
     for (struct slice name; lite_list_next(&names, &name);) {
         enum status status = lite_queue_read(machine, (struct lite_place){topic, name}, &queue);
-        (void)status; // The scope has noted a miss.
+        // This read only prefetches, and the current index_scope has recorded any cache miss.
+        (void)status;
     }
 }
 
@@ -164,7 +168,8 @@ void apply_lite_message(struct machine *machine, const struct operation *operati
 
 /* --- Sweeps ------------------------------------------------------------------------------- */
 
-/* The entries that one sweep may delete, and the one behind them. */
+/* Reads the entries that one sweep may delete, plus the next entry, which would become the queue's
+ * first. */
 static enum status read_front(const struct machine *machine, struct lite_place place,
                               const struct lite_queue *queue, struct lite_entry *entries,
                               uint32_t *count)
@@ -192,20 +197,22 @@ void lite_sweep_foresee(const struct machine *machine, struct lite_place place)
     }
 }
 
-/* The entries that go although their messages are not deleted. */
+/* Selects entries that a sweep removes even though their messages still exist: those below the
+ * offset `below` that were stored before `before_ms`. */
 struct doomed {
     int64_t below;
     uint64_t before_ms;
 };
 
-/* Removes the first entries that are doomed, or whose messages are deleted. False if there may be
- * more of those. */
+/* Removes a bounded number of entries from the queue's front, as long as `doomed` selects them or
+ * their messages are deleted. Returns false if more such entries may remain. */
 static bool trim(struct machine *machine, struct lite_place place, struct lite_queue *queue,
                  struct doomed doomed)
 {
     uint32_t count = 0;
     struct lite_entry front;
-    // One by one, because this entry's earlier operations may have appended some.
+    // Read the queue's entries one by one, because earlier operations of this log entry may have
+    // appended some that no prefetched range covers.
     while (queue->first < queue->next &&
            found(machine, lite_entries_read(machine, place, queue->first, 1, &front)) &&
            count < LITE_SWEEP_ROWS_MAX &&
@@ -223,7 +230,7 @@ static bool trim(struct machine *machine, struct lite_place place, struct lite_q
     return count < LITE_SWEEP_ROWS_MAX;
 }
 
-/* True if none is left. */
+/* Deletes a bounded number of the queue's cursors. Returns true if none is left. */
 static bool delete_cursors(struct machine *machine, struct lite_place place)
 {
     struct paged_walk walk;
@@ -261,7 +268,8 @@ static enum status queue_sweep(struct machine *machine, const struct operation_l
         !is_meant(machine, sweep, &queue)) {
         return STATUS_NOT_FOUND;
     }
-    // A second sweep in one entry would read rows that nobody has foreseen.
+    // Sweep a queue only once per log entry, because a second sweep would read rows that were not
+    // prefetched.
     if (queue.swept_index == machine->entry_index) {
         return deletes || mirrors ? STATUS_STALE : STATUS_NOT_FOUND;
     }
@@ -276,7 +284,7 @@ static enum status queue_sweep(struct machine *machine, const struct operation_l
     bool may_go = (mirrors && sweep->drops_queue == 1) || expired || deletes ||
                   machine->feature_level < FEATURE_LEVEL_4;
     if (queue.first < queue.next || !may_go || !delete_cursors(machine, place)) {
-        // Below level 4, an empty queue stays in the list until it is gone.
+        // Below feature level 4, an empty queue stays in the position index until it is deleted.
         if (queue.first == queue.next && queue.first_position != 0 &&
             machine->feature_level >= FEATURE_LEVEL_4) {
             file_by_position(machine, place, &queue, NULL);

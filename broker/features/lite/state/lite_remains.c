@@ -4,7 +4,8 @@
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/metadata/remains.h"
 
-/* Lite queues keep no sum of what their groups have read, so all that they retain counts. */
+/* Counts every retained entry of a lite topic as unconsumed, because no total of the consumer
+ * groups' progress is stored. */
 void lite_remains(const struct machine *machine, struct remains_scan *scan,
                   const struct topic *topic)
 {
@@ -29,7 +30,8 @@ void lmq_remains(const struct machine *machine, struct remains_scan *scan,
         const struct topic *feeder = topic_by_id(machine, feed->topic_id);
         ASSERT(feed->entries <= without_feed);
         without_feed -= feed->entries;
-        // Deleted entries stay behind another topic's retained ones.
+        // Skip a topic whose messages are all deleted. Its LMQ entries may remain behind another
+        // topic's retained entries.
         if (remains_lacks(scan, topic, feeder) && feed->last_position >= topic_horizon(feeder)) {
             scan->found.unconsumed += feed->entries;
         }

@@ -1,22 +1,23 @@
-/* The rows of lite queues. Keys hold names, not ids, so that an operation alone tells what it
- * reads.
+/* The stored rows of lite queues. Keys hold names, not ids, so that an operation alone tells which
+ * rows it reads. In the table, a feed is the id of an LMQ entry's source topic.
  *
  *   L  topic, 0, name                      queue: the fields of struct lite_queue
- *   M  topic, 0, name, 0, offset           entry: an index entry, the offset in its own queue,
+ *   M  topic, 0, name, 0, offset           entry: an index entry, the offset in its parent queue,
  *                                          and its feed unless that is 0
  *   N  topic, 0, name, 0, group            cursor: owner, offset, attempt, version,
- *                                          u32 attempts, slots, and u8 1 if it is moved
- *   N  '#', 0, group                       the position at which its offsets were last deleted
- *   O  topic, 0, 'p' or 't', number, name  nothing: the queue by first position, and by time
+ *                                          u32 attempts, slots, and u8 1 if it was reset
+ *   N  '#', 0, group                       the position of the last deletion of the group's offsets
+ *   O  topic, 0, 'p' or 't', number, name  no value: indexes queues by first position, and by time
  *   O  '#', feed in hex, 0, 'p', number, name     the same for an LMQ whose first entry has a feed
- *   P  's', topic                          resident: its queues, its entries, and its emptied
- *                                          queues unless there are none
- *   P  'u', group, 0, topic, 0, client, 0, name   resident: the subscription's stamp
+ *   P  's', topic                          in memory: the topic's counts of queues, of entries,
+ *                                          and of emptied queues unless that is 0
+ *   P  'u', group, 0, topic, 0, client, 0, name   in memory: the subscription's stamp
  *
  * A slot is u8 state, u32 deliveries, pop time, due time. Other numbers have 8 bytes.
  *
- * Deleting a group's offsets walks nothing: a cursor counts only while its owner is current. That
- * is OWNER_BY_DELETION plus the group's last deletion, or before feature level 4 the group's id. */
+ * Deleting a consumer group's offsets visits no cursor. Instead, a cursor is valid only while its
+ * `owner` is current: OWNER_BY_DELETION plus the position of the group's last deletion, or before
+ * feature level 4 the group's id. */
 #include "broker/features/lite/state/lite_internal.h"
 #include "broker/machine/runs/queue_history.h"
 
@@ -24,14 +25,16 @@
 #include <stdio.h>
 
 #define OWNER_BY_DELETION (UINT64_C(1) << 63)
-#define NO_TOPIC "#" /* No topic's name has it. */
+/* Takes the topic's place in special keys. No topic name contains this character. */
+#define NO_TOPIC "#"
 
 enum {
-    QUEUE_SIZE = 7 * 8, /* This and the next without a feed. */
+    /* QUEUE_SIZE and ENTRY_SIZE exclude the optional 8-byte topic id of an LMQ. */
+    QUEUE_SIZE = 7 * 8,
     ENTRY_SIZE = INDEX_ENTRY_SIZE + 8,
     CURSOR_SIZE = 4 * 8 + 4,
     SLOT_SIZE = 1 + 4 + 2 * 8,
-    DELETED_STEPS_MAX = 32, /* Of a search in an LMQ. */
+    DELETED_STEPS_MAX = 32, /* The most deleted entries that one search in an LMQ skips. */
 };
 
 static void key_put(struct key *key, struct slice text)
@@ -64,7 +67,8 @@ static struct key key_of(enum key_family family, struct slice topic, struct slic
     return key;
 }
 
-/* The end of the keys that begin with one whose last byte is 0. */
+/* Returns the exclusive upper bound of all keys that start with `key`, whose last byte must be
+ * 0. */
 static struct key key_end(struct key key)
 {
     ASSERT(key.bytes[key.size - 1] == 0);
@@ -118,18 +122,18 @@ void lite_rows_delete(struct machine *machine, struct slice topic)
     }
 }
 
-/* The store has a row that no apply wrote. */
+/* Reports the store as corrupt, because it has a row that apply cannot have written. */
 static enum status damaged(const struct machine *machine)
 {
     kv_note_damage(machine->kv);
     return STATUS_CORRUPT;
 }
 
-/* What follows the topic in a key. */
+/* Returns the part of a key that follows the topic and its 0 byte. */
 static struct slice behind_topic(struct slice key)
 {
     const uint8_t *end = memchr(key.data, 0, key.size);
-    ASSERT(end != NULL); // The walk's range has only such keys.
+    ASSERT(end != NULL); // Every key in the walked range has a 0 byte after the topic.
     return slice_from(key, (size_t)(end - key.data) + 1);
 }
 
@@ -256,7 +260,8 @@ enum status lite_entries_read(const struct machine *machine, struct lite_place p
     for (uint32_t i = 0; i < count; i++) {
         struct slice key;
         struct slice value;
-        // A row that was just written is resident, but the range around it need not be.
+        // Read a single entry by its key: a row that was just written is in memory, but the range
+        // around it may not be.
         from = lite_key_entry(place, offset + i);
         enum status status = count == 1 ? paged_get(machine, key_slice(&from), &value)
                                         : paged_walk_next(&walk, &key, &value);
@@ -270,7 +275,8 @@ enum status lite_entries_read(const struct machine *machine, struct lite_place p
     return STATUS_OK;
 }
 
-/* The deleted entries of an LMQ need not be its first ones, so no bisection finds their end. */
+/* Moves *offset past a bounded number of deleted entries. An LMQ's deleted entries need not be its
+ * first ones, so a binary search cannot find their end. */
 static enum status step_over_deleted(const struct machine *machine, struct lite_place place,
                                      const struct lite_queue *queue, int64_t *offset)
 {
@@ -323,7 +329,7 @@ const struct group *lite_group_find(const struct machine *machine, struct slice 
     return node == NULL ? NULL : CONTAINER_OF(node, struct group, node);
 }
 
-/* 0: it has no record. */
+/* Returns the consumer group's id, or 0 if there is no such group. */
 static uint64_t group_id_of(const struct machine *machine, struct slice name)
 {
     const struct group *group = lite_group_find(machine, name);
@@ -335,7 +341,8 @@ static struct key deletion_key(struct slice group)
     return key_of(KEY_LITE_CURSOR, slice_text(NO_TOPIC), group);
 }
 
-/* 0 if the group's offsets were never deleted. */
+/* Reads the log position at which the consumer group's offsets were last deleted; 0 if they never
+ * were. */
 static enum status deletion_get(const struct machine *machine, struct slice group,
                                 uint64_t *position)
 {
@@ -390,7 +397,8 @@ enum status lite_cursor_get(const struct machine *machine, struct lite_place pla
     struct key key = lite_key_cursor(place, group);
     struct slice value;
     *cursor = (struct lite_cursor){0};
-    // Also without a cursor, because a write needs it.
+    // Read the consumer group's deletion row even if it has no cursor, because writing a cursor
+    // needs that row in memory.
     uint64_t deletion;
     enum status of_deletion = deletion_get(machine, group, &deletion);
     enum status status = paged_get(machine, key_slice(&key), &value);

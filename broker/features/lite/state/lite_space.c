@@ -1,4 +1,4 @@
-/* How many lite queues and entries each topic has. */
+/* Counts the lite queues and entries of each parent topic, in one struct lite_space per topic. */
 #include "broker/features/lite/state/lite_internal.h"
 
 #include <stdlib.h>

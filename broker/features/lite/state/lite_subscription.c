@@ -1,17 +1,18 @@
-/* LITE_SYNC: which client reads which lite queues.
+/* Applies LITE_SYNC, which records which client reads which lite topics.
  *
- * Every broker group has all subscriptions, because a name moves with the topic's queues. They must
- * agree on the owner although requests reach them in any order. So the name's home group stamps an
- * ADD, and the others let the later stamp win. A change is written with the next checkpoint. */
+ * Every broker group has all subscriptions, because a lite topic can move to another group when its
+ * parent's queues change. The groups must agree on the owner, although requests reach them in any
+ * order. So the lite topic's home group, which receives its messages, stamps an ADD with a time,
+ * and the other groups let the later stamp win. A change is written with the next checkpoint. */
 #include "broker/features/lite/state/lite_internal.h"
 #include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/attributes/lite_names.h"
 
 #include <stdlib.h>
 
-/* The subscriptions of one queue, in all groups. Their order is a hint. */
+/* The subscriptions of one lite queue, from all consumer groups. Their order is not replicated. */
 struct lite_audience {
-    struct map_node node; /* By the queue's key. */
+    struct map_node node; /* The node in lite_state.audiences, keyed by lite_key_queue(). */
     struct list subscriptions;
     uint8_t key[];
 };
@@ -76,7 +77,8 @@ static bool outranks(uint64_t stamp, struct slice id, const struct lite_subscrip
     return stamp != other->stamp ? stamp > other->stamp : slice_compare(id, other->client->id) > 0;
 }
 
-/* A group has several only if it was shared before. */
+/* An exclusive consumer group can have several subscriptions to one queue if it was not exclusive
+ * before. The latest stamp then wins. */
 const struct lite_subscription *lite_owner(const struct machine *machine, struct lite_place place,
                                            struct slice group)
 {
@@ -229,7 +231,7 @@ static struct lite_subscription *subscription_new(struct machine *machine,
     return one;
 }
 
-/* Leaves its client, even an empty one. */
+/* Frees a subscription, but not its client, even if the client has no other subscription. */
 static void subscription_free(struct lite_state *lite, struct lite_subscription *one)
 {
     lite_subscription_rest(one, 0);
@@ -324,7 +326,7 @@ static void evict_others(struct machine *machine, const struct lite_subscription
     }
 }
 
-/* Returns the stamp. */
+/* Applies LITE_SYNC_ADD. Returns the latest stamp that it gave to a subscription. */
 static uint64_t add(struct machine *machine, struct lite_client *client,
                     const struct operation_lite *sync, bool exclusive)
 {

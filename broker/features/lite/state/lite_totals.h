@@ -7,7 +7,7 @@
 struct machine;
 
 struct lite_totals {
-    uint64_t queues; /* Without the emptied ones. */
+    uint64_t queues; /* The number of lite queues, excluding those that retention has emptied. */
     uint64_t entries;
     uint64_t subscriptions;
 };

@@ -1,7 +1,8 @@
-/* The feeds of lmq_feeds.h, and the delayed messages that will enter LMQs.
+/* Counts each topic's LMQ entries (lmq_feeds.h), and tracks the delayed messages that will enter
+ * LMQs. The stored rows are:
  *
- *   n  topic id            resident: u64 entries, u64 last position, u8 delays
- *   v  topic id, position  paged: the LMQs of that delayed message, as a list */
+ *   n topic id            in memory: u64 entries, u64 last position, u8 delays
+ *   v topic id, position  paged: the list of LMQs that this delayed message will enter */
 #include "broker/features/lite/state/lmq_feeds.h"
 
 #include "broker/features/lite/state/lite_internal.h"
@@ -55,7 +56,8 @@ static struct lmq_feed *feed_of(struct machine *machine, uint64_t topic_id)
     return feed;
 }
 
-/* It may free the feed. */
+/* Marks the feed for the next checkpoint, or frees it if it has neither entries nor delayed
+ * messages. */
 static void feed_changed(struct machine *machine, struct lmq_feed *feed)
 {
     if (!list_linked(&feed->dirty)) {
@@ -136,7 +138,8 @@ void lmq_delayed_add(struct machine *machine, const struct topic *topic,
     feed_changed(machine, feed);
 }
 
-/* Other topics' timers cost no paged row. */
+/* Whether the topic has had a delayed message for an LMQ. Checking this first saves other topics'
+ * delayed messages a lookup of a paged row. */
 static bool has_delays(const struct machine *machine, uint64_t topic_id)
 {
     const struct lmq_feed *feed = feed_find(machine, topic_id);
@@ -167,7 +170,8 @@ void lmq_delayed_fire(struct machine *machine, const struct queue *queue, int64_
     }
     struct lite_entry entry = {.parent_offset = offset, .feed = queue->topic->id};
     uint32_t count;
-    ASSERT(offset + 1 == queue->offset_next); // So its entry is in memory.
+    // The message is its queue's newest, so its index entry is in memory.
+    ASSERT(offset + 1 == queue->offset_next);
     enum status status = machine_queue_read(machine, queue, offset, 1, &entry.entry, &count);
     ASSERT(status == STATUS_OK && count == 1);
     lite_append_all(machine, slice_text(""), names, &entry);

@@ -1,12 +1,14 @@
-/* What each topic has in the LMQs. An LMQ may mix several topics, so each of its entries names its
- * feed, and lasts as long as that topic retains the message. Entries from before feature level 4
- * have feed 0, and share one horizon. Loop thread only. */
+/* A feed counts the LMQ entries that come from one topic. An LMQ may mix several topics, so each
+ * entry names its feed by the topic's id, and lasts as long as that topic retains the message.
+ * Entries from before feature level 4 have feed 0, and share one position below which they are
+ * deleted. Loop thread only. */
 #ifndef BROKER_FEATURES_LITE_STATE_LMQ_FEEDS_H
 #define BROKER_FEATURES_LITE_STATE_LMQ_FEEDS_H
 
 #include "broker/features/lite/state/lite_state.h"
 
-/* It exists while it has entries, also after its topic is deleted, or while `delays` is set. */
+/* The LMQ entries that come from one topic. A feed exists while it has entries, even after its
+ * topic is deleted, or while `delays` is set. */
 struct lmq_feed {
     struct map_node node;
     uint64_t topic_id;
@@ -18,7 +20,8 @@ struct lmq_feed {
 
 const struct map *lmq_feeds(const struct machine *machine);
 
-/* Entries of a topic's lite topics, or of a feed of the LMQs, are deleted below this position. */
+/* Returns the log position below which entries count as deleted: those of a parent topic's lite
+ * topics, or the LMQ entries whose source topic has the id `feed`. */
 uint64_t lite_horizon(const struct machine *machine, struct slice topic, uint64_t feed);
 
 static inline bool lite_entry_is_deleted(const struct machine *machine, struct lite_place place,
@@ -27,12 +30,14 @@ static inline bool lite_entry_is_deleted(const struct machine *machine, struct l
     return entry->entry.position < lite_horizon(machine, place.topic, entry->feed);
 }
 
-/* As lite_aged_begin(): the LMQs whose first entry is a deleted one of this feed. */
+/* Begins a walk, like lite_aged_begin(), over the LMQs whose first entry is a deleted message of
+ * the topic with the id `feed`. */
 void lmq_aged_begin(struct paged_walk *walk, const struct machine *machine, uint64_t feed,
                     uint32_t ahead);
 
-/* A hint: takes the list of the LMQs that delayed messages have entered since the last call, and
- * the caller closes it. False if some did not fit. */
+/* Hands over the names of the LMQs that delayed messages have entered since the last call, so that
+ * waiting pulls can be woken. The caller closes `names`. Returns false if some names did not
+ * fit. */
 bool lmq_fired_take(struct machine *machine, struct buf *names);
 
 #endif

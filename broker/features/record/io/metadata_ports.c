@@ -47,7 +47,8 @@ struct metadata_ports metadata_ports_load(const struct settings *settings, const
 bool metadata_ports_usable(struct metadata_ports *ports, const struct group_settings *group,
                            uint64_t now)
 {
-    // A neighbour with another cluster key does not say what it is.
+    // Assume another broker if both ports are taken, because a broker with a different cluster key
+    // does not identify itself.
     if (ports->state == PORTS_NEW && ports->wait_until_ms != 0 &&
         !listener_can_open(group->client_bind) && !listener_can_open(group->raft_bind)) {
         metadata_ports_cede(ports);

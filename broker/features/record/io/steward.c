@@ -1,5 +1,6 @@
-/* A node's steward keeps the node's copy of the topology, runs the replicas that it calls for, and
- * reports to the metadata group. It has a thread of its own if the cluster has a record. */
+/* A node's steward keeps the node's copy of the topology, runs the replicas that the topology
+ * assigns to the node, and reports to the metadata group. It has its own thread if the cluster has
+ * a record. */
 #include "broker/features/record/record.h"
 
 #include "broker/features/record/io/files/growth_mark.h"
@@ -26,33 +27,41 @@
 enum {
     REPORT_PERIOD_MS = 1000,
     BUSY_PERIOD_MS = 20,
-    SEARCH_AFTER_MS = 3000, /* Without an accepted report; also the period of the search. */
-    /* The metadata group that accepts the reports may itself be superseded, so the search never
-     * ends. After a start it has to be faster than an election. */
+    /* After this long without an accepted report, the steward asks other brokers for a topology,
+     * and repeats that at the same interval. */
+    SEARCH_AFTER_MS = 3000,
+    /* The steward also searches for a newer topology while its reports are accepted, because that
+     * metadata group may itself be superseded. Just after a start it searches every
+     * EAGER_PERIOD_MS, to be faster than an election. */
     SEARCH_PERIOD_MS = 10000,
     EAGER_PERIOD_MS = 150,
     EAGER_MS = 1500,
-    FORMING_MS = 10000, /* From the start of the last node to the first topology. */
+    /* The time allowed from the start of the last node to the cluster's first topology. */
+    FORMING_MS = 10000,
     WARN_AFTER_MS = 15000,
     WARN_PERIOD_MS = 300000,
 };
 
-/* Times are monotonic. */
+/* The state of the node's periodic reports to the metadata group. Times are monotonic. */
 struct reports {
     uint64_t due_ms;
-    uint64_t accepted_ms; /* Or when the steward started. */
+    uint64_t accepted_ms; /* When a report was last accepted, or else when the steward started. */
     uint64_t warn_ms;
-    uint64_t revision; /* In the last one. */
-    size_t turn;       /* Which replica gets them. */
-    bool unanswered;   /* None was accepted since the last one was sent. */
-    bool upload;       /* The next one carries the topology. */
+    uint64_t revision; /* The topology revision that the last report named. */
+    /* Selects the metadata replica that gets the reports. Rises after a report that was not
+     * accepted. */
+    size_t turn;
+    bool unanswered; /* No report has been accepted since the last one was sent. */
+    /* The controller has asked for this node's topology, so the next report carries it. */
+    bool upload;
     bool warned;
-    /* The stored topology is the record's own text. Release 0.3 drops members that it does not
-     * know, and keeps the revision. */
+    /* The stored topology came directly from the controller. A copy from another broker may be
+     * incomplete, because release 0.3 drops unknown JSON members but keeps the revision. */
     bool firsthand;
-    bool carries_former;          /* The last one did. */
-    char rejection[PROBLEM_SIZE]; /* The remark of the last error response, */
-    char refusal[PROBLEM_SIZE];   /* and of the last one that rejected the stored topology. */
+    bool carries_former;          /* The last report carried the topology in steward.former. */
+    char rejection[PROBLEM_SIZE]; /* The remark of the last error response to a report. */
+    /* The remark of the last response that rejected this node's stored topology. */
+    char refusal[PROBLEM_SIZE];
 };
 
 struct steward {
@@ -66,7 +75,8 @@ struct steward {
     uv_thread_t thread;
     uv_async_t stop;
 
-    uv_loop_t loop; /* Everything below belongs to the thread, once it runs. */
+    /* This member and all below it belong to the steward's thread, once that runs. */
+    uv_loop_t loop;
     uv_timer_t timer;
     bool stopping;
     struct random random;
@@ -79,13 +89,18 @@ struct steward {
     struct topology_search search;
     uint64_t searched_ms;
     uint64_t eager_until_ms;
-    struct topology *former; /* Owned: replaced by one of a later epoch, and not uploaded yet. */
-    bool unmarked;           /* It was logged that no growth mark can be written. */
-    struct topology *hint;   /* Owned; see OFFER_HINT. */
-    uint64_t foreign_id;     /* Of the last topology that was logged as foreign. */
+    /* The topology that was stored before one of a later epoch replaced it. Owned, and kept until
+     * the controller has received it. */
+    struct topology *former;
+    /* The warning that no growth mark (growth_mark.h) can be written has been logged. */
+    bool unmarked;
+    /* A topology that a joining node uses only to find the metadata group (OFFER_HINT). Owned. */
+    struct topology *hint;
+    uint64_t foreign_id; /* The id of the last topology that was logged as another cluster's. */
     struct restored_from restored;
     struct address_book addresses;
-    char problem[PROBLEM_SIZE]; /* With the last topology from the record. */
+    /* Why the last topology that the node received could not be adopted; otherwise empty. */
+    char problem[PROBLEM_SIZE];
 };
 
 static void on_timer(uv_timer_t *timer);
@@ -111,7 +126,9 @@ static void mark_growth(struct steward *steward, const struct topology *topology
     }
 }
 
-/* Emptying a group on all its nodes is allowed, but missing volumes look the same. */
+/* Logs an error and sets MARK_REFOUNDED if one of this node's broker groups has started again
+ * without its data. Emptying a group on all its nodes is allowed, but unmounted volumes look the
+ * same. */
 static void mark_refounded(struct steward *steward, const struct topology *topology)
 {
     for (size_t i = 1; stored(steward) != NULL && i < topology->group_count; i++) {
@@ -137,7 +154,8 @@ static void follow_record(struct steward *steward, const struct topology *firsth
     }
 }
 
-/* Takes the topology. */
+/* Stores the topology, and makes the node run the replicas that it calls for. Takes ownership of
+ * `topology`. */
 static void adopt(struct steward *steward, struct topology *topology)
 {
     mark_refounded(steward, topology);
@@ -190,7 +208,8 @@ static void reject_foreign(struct steward *steward, uint64_t id)
     }
 }
 
-/* True if the node has that very topology afterwards. */
+/* Decodes a received topology, and adopts it if topology_offer_judge() says so. Returns true if the
+ * stored topology then has the same id and revision. */
 static bool offer(struct steward *steward, struct slice text, enum offer_source source)
 {
     struct topology *topology = mem_alloc(sizeof *topology);
@@ -199,7 +218,8 @@ static bool offer(struct steward *steward, struct slice text, enum offer_source 
         free(topology);
         return false;
     }
-    // A host that was left out of the restore has the same addresses in its old topology.
+    // A restored node ignores topologies from before the restore. A host that was left out of the
+    // restore can still offer one, with the same addresses in it.
     if (stored(steward) == NULL && (epoch_of(topology->revision) < steward->restored.epoch ||
                                     topology->id == steward->restored.record_id)) {
         if (source == OFFER_BY_RECORD) {
@@ -296,7 +316,8 @@ static void on_reported(void *context, const struct command *response)
     }
 }
 
-/* Only a broker group rejects a report in this way. */
+/* Handles the response to a report that went to this node's own metadata port. Only a broker group
+ * responds with STATUS_NOT_SUPPORTED, so that means another broker has the port. */
 static void on_reported_here(void *context, const struct command *response)
 {
     struct steward *steward = context;
@@ -385,7 +406,8 @@ static void search(struct steward *steward, uint64_t now)
     topology_search_step(&steward->search);
 }
 
-/* A silent replica holds up nothing: the next report goes to another one. */
+/* Sends a report to a replica of the metadata group, and searches for a topology if that is due. If
+ * a report is not accepted, the next one goes to another replica. */
 static void report(struct steward *steward, uint64_t now)
 {
     struct reports *reports = &steward->reports;
@@ -411,7 +433,8 @@ static void report(struct steward *steward, uint64_t now)
     }
 }
 
-/* Without a record, only the status of the node's broker groups can carry this. */
+/* Publishes why the node has no cluster record, or why the record rejects it. The status of the
+ * node's broker groups shows this, because there is no record to report it to. */
 static void post_obstacle(struct steward *steward, uint64_t now)
 {
     const struct settings *settings = steward->settings;
@@ -449,7 +472,8 @@ static void on_timer(uv_timer_t *timer)
         address_file_store(steward->settings, &steward->addresses, &steward->log);
     }
     steward->signals->has_problem = problem_of(steward)[0] != '\0';
-    // A second node with one id would take the first one's place in the record at its restart.
+    // A node with a duplicate id does not report, or it would replace the original node in the
+    // record when that one restarts.
     if (steward->settings->metadata_offset == 0 || steward->signals->id_taken) {
         reports->due_ms = now + REPORT_PERIOD_MS;
     } else if (now >= reports->due_ms ||
@@ -511,7 +535,8 @@ static void start_thread(struct steward *steward, bool eager)
     ASSERT(failed == 0);
 }
 
-/* `topology` may be NULL. Errors as address_file_open(). */
+/* Loads the node's address book, and applies it to `topology`, which may be NULL. Errors: those of
+ * address_file_open(). */
 static enum status open_addresses(struct steward *steward, struct topology *topology)
 {
     enum status status =
@@ -533,8 +558,9 @@ static enum status open_addresses(struct steward *steward, struct topology *topo
     return STATUS_OK;
 }
 
-/* Errors (logged): as directory_owner_check(), restored_from_load() and address_file_open(). The
- * node has a view in any case. */
+/* Loads the stored topology, or a newer growth mark. Calls node_replicas_aim() even after an error,
+ * so the node always has a view. Errors (logged): those of directory_owner_check(),
+ * restored_from_load() and address_file_open(). */
 static enum status load_topology(struct steward *steward, bool unused)
 {
     const struct settings *settings = steward->settings;
@@ -595,7 +621,8 @@ enum status steward_start(const struct steward_options *options, struct steward 
     enum status loaded = load_topology(steward, unused);
     status = status == STATUS_OK ? loaded : status;
     if (settings->metadata_offset == 0 && stored(steward) != NULL) {
-        // Without it, replicas that were moved here would be missing.
+        // Follow the stored topology anyway, or the replicas that were moved to this node would not
+        // start.
         log_warn(&steward->log, "following a stored topology without a cluster record",
                  "it is no longer updated; check metadataPortOffset and featureLevelMax, or delete "
                  "%s/" TOPOLOGY_FILE " to run only the configured groups",
@@ -608,7 +635,8 @@ enum status steward_start(const struct steward_options *options, struct steward 
         return status;
     }
     if (settings->metadata_offset != 0 || stored(steward) != NULL) {
-        // Data without a topology was restored, and is to begin a record of its own.
+        // A node with data but no topology skips the fast initial search, because it was restored
+        // and is to begin a new record.
         start_thread(steward,
                      settings->metadata_offset != 0 && (unused || stored(steward) != NULL));
     }

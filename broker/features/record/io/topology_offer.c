@@ -1,6 +1,7 @@
 #include "broker/features/record/io/topology_offer.h"
 
-/* The node has lost its disk and founded a record alone, while its cluster still counts on it. */
+/* Whether the node has lost its disk and created a new record on its own, while its original
+ * cluster (`offered`) still lists it as a member. */
 static bool is_second_founding(const struct settings *settings, const struct topology *stored,
                                const struct topology *offered)
 {
@@ -32,7 +33,8 @@ static bool forgets(const struct topology *offered, const struct topology *store
     return forgot;
 }
 
-/* Separately configured groups share nameservers, cluster names and ids, but no Raft address. */
+/* Whether the topology has this node's id with this node's Raft address. Separately configured
+ * groups can share nameservers, cluster names and node ids, but no Raft address. */
 static bool lists_this_node(const struct settings *settings, const struct topology *topology)
 {
     const struct topology_node *self = &topology->nodes[settings->node_id];
@@ -56,13 +58,15 @@ enum offer_verdict topology_offer_judge(const struct settings *settings,
         is_second_founding(settings, stored, offered)) {
         return OFFER_TAKE;
     }
-    // The record of old images can count more revisions, but lacks what made their nodes leave.
+    // Ignore a topology that lacks known nodes or operations. A metadata group that runs on old
+    // disk images can reach a higher revision without them.
     if (stored != NULL && source == OFFER_BY_BROKER && offered->id == stored->id &&
         epoch_of(offered->revision) == epoch_of(stored->revision) && forgets(offered, stored)) {
         return OFFER_STALE;
     }
     if (stored != NULL) {
-        // The stored one may have passed through release 0.3, which drops what it does not know.
+        // Take the controller's copy even at the same revision if it differs. The stored one may
+        // have passed through release 0.3, which drops unknown JSON members.
         bool fuller = source == OFFER_BY_RECORD && offered->revision == stored->revision &&
                       offered->groups[0].lineage.change != 0 && differ(stored, offered);
         return offered->id != stored->id                        ? OFFER_FOREIGN

@@ -1,27 +1,32 @@
-/* What a node does with a topology that it is sent. Pure; any thread. */
+/* Decides whether a node adopts a topology that it has received. Pure; any thread. */
 #ifndef BROKER_FEATURES_RECORD_IO_TOPOLOGY_OFFER_H
 #define BROKER_FEATURES_RECORD_IO_TOPOLOGY_OFFER_H
 
 #include "broker/core/config/settings.h"
 
 enum offer_source {
-    OFFER_BY_RECORD, /* The response to the node's own report. */
-    OFFER_BY_BROKER, /* Some broker of the same cluster name, which may have another record. */
+    /* The topology came from the controller, in response to the node's own report. */
+    OFFER_BY_RECORD,
+    /* The topology came from some broker with the same cluster name, which may have another
+     * record. */
+    OFFER_BY_BROKER,
 };
 
 enum offer_verdict {
     OFFER_TAKE,
-    OFFER_STALE,   /* The stored one is as new or newer. */
-    OFFER_FOREIGN, /* It is another cluster's, or may be. */
-    OFFER_HINT,    /* It shows a joining node where to report, and the record decides. */
+    OFFER_STALE,   /* The stored topology is as new as the offered one, or newer. */
+    OFFER_FOREIGN, /* The offered topology belongs, or may belong, to another cluster. */
+    /* A joining node uses the offered topology only to find the metadata group and report to it. */
+    OFFER_HINT,
 };
 
-/* `stored` is NULL if the node has no topology. */
+/* Decides what the node does with the offered topology. `stored` is NULL if the node has none. */
 enum offer_verdict topology_offer_judge(const struct settings *settings,
                                         const struct topology *stored,
                                         const struct topology *offered, enum offer_source source);
 
-/* Is `offered` of a cluster that was restored in the place of `stored`, which may be NULL? */
+/* Whether `offered` belongs to a cluster that was restored to replace the cluster of `stored`.
+ * False if `stored` is NULL. */
 bool topology_succeeds(const struct settings *settings, const struct topology *stored,
                        const struct topology *offered);
 

@@ -28,7 +28,8 @@ static void ask_broker(struct topology_search *search)
     peer_calls_ask(search->to_brokers, broker, &request, on_topology, search);
 }
 
-/* One address of each broker group, or of a random sample of the groups. */
+/* Picks one random address of each broker group in the cluster. With more than SEARCH_BROKERS_MAX
+ * groups, it takes a random sample of them. */
 static void sample_brokers(struct topology_search *search, const struct cluster_info *info)
 {
     size_t seen = 0;

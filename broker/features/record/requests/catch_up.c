@@ -16,7 +16,8 @@
 #define REMARK_BEHIND "this replica has not caught up with a leader yet"
 
 enum {
-    AWAY_ELECTIONS = 2, /* Election timeouts without a leader. */
+    /* A replica that has had no leader for this many election timeouts must catch up. */
+    AWAY_ELECTIONS = 2,
     RECORD_WAIT_MS = 300,
     LEADER_WAIT_MS = 1500,
     FOLLOWER_WAIT_MS = 2 * LEADER_WAIT_MS,
@@ -140,7 +141,8 @@ static void on_index(void *context, const struct command *response)
         return;
     }
     if (response->code == status_response_code(STATUS_NOT_SUPPORTED)) {
-        take_commit_index(broker); // The leader is of an earlier release.
+        // A leader of an earlier release lacks this request, so wait for the commit index instead.
+        take_commit_index(broker);
     } else if (response->code == 0 && command_i64(response, "index", true, &index) == STATUS_OK) {
         catch_up->asked = true;
         catch_up->target_is_commit = false;
@@ -152,7 +154,8 @@ static bool follower_step(struct broker *broker, uint64_t waited_ms)
 {
     struct catch_up *catch_up = &broker->cluster->catch_up;
     struct host host;
-    // A new group's leader does not respond before it has logged the feature level.
+    // After the timeout, fall back on the commit index, but not in a new group, whose leader
+    // responds only once it has logged the feature level.
     if (!catch_up->asked && waited_ms >= FOLLOWER_WAIT_MS &&
         machine_applied_index(broker->machine) > 0) {
         take_commit_index(broker);
@@ -165,14 +168,16 @@ static bool follower_step(struct broker *broker, uint64_t waited_ms)
         catch_up->ask_ms = now_ms(broker) + RETRY_MS;
         broker->ports->ask_peer(broker->ports->context, host, &request, on_index, broker);
     }
-    // The machine counts no entries of Raft's own, so its index may be lower than a commit index.
+    // Compare a commit index with Raft's applied index. The state machine's index may stay lower,
+    // because it skips Raft's own entries.
     return catch_up->asked &&
            (catch_up->target_is_commit
                 ? broker->ports->applied_index(broker->ports->context)
                 : machine_applied_index(broker->machine)) >= catch_up->target_index;
 }
 
-/* Nothing changes in the absence of a cluster's only broker group. */
+/* Whether the cluster has other broker groups. Without them, no user or topic can have changed
+ * while this group was away. */
 static bool has_peers(const struct broker *broker)
 {
     return broker->topology != NULL && broker->topology->group_count > 2;

@@ -1,4 +1,4 @@
-/* A group's dealings with the cluster record: their soft state. Loop thread only. */
+/* A group's in-memory state for its exchange with the cluster record. Loop thread only. */
 #ifndef BROKER_FEATURES_RECORD_REQUESTS_CLUSTER_SERVICE_H
 #define BROKER_FEATURES_RECORD_REQUESTS_CLUSTER_SERVICE_H
 
@@ -8,9 +8,12 @@
 
 struct cluster_state {
     struct record_sync *record_sync;
-    bool record_current;    /* This group has taken all the items of the record. */
-    uint64_t record_level;  /* The feature level that both have; 0: it is of release 0.3. */
-    size_t record_requests; /* Of clients, passed on to it. */
+    bool record_current; /* This broker group has applied all of the cluster record's items. */
+    /* The lower of this group's and the record's feature levels; 0 if the record runs release
+     * 0.3. */
+    uint64_t record_level;
+    /* The number of clients' requests that were forwarded to the record and await a response. */
+    size_t record_requests;
     struct catch_up catch_up;
     struct deletions deletions;
 };

@@ -1,4 +1,5 @@
-/* The topology in the log: its creation, the reports of nodes, and the driver's steps. */
+/* The controller's handling of the topology in the metadata group's log. It creates the topology,
+ * receives the nodes' reports, and runs the driver (driver.h) periodically. */
 #include "broker/core/config/settings_record.h"
 #include "broker/features/record/requests/controller_internal.h"
 #include "broker/features/record/requests/planner.h"
@@ -34,7 +35,8 @@ static void forget(struct controller *controller)
     buf_close(&controller->kept);
     free(controller->topology);
     free(controller->draft);
-    // What is on its way through the log ends in any term.
+    // Keep track of the proposals under way, because their callbacks still run after the term has
+    // changed.
     struct broker *broker = controller->broker;
     bool proposing = controller->proposing;
     size_t writes = controller->writes;
@@ -117,14 +119,17 @@ enum status controller_refresh(struct controller *controller)
         controller->sightings.began_ms = now;
     }
     if (term == 0 || broker->stopping || !broker->ports->quorum_fresh(broker->ports->context)) {
-        controller->sightings.began_ms = now; // Silence means nothing while nobody could report.
+        // Restart the wait for reports, because nodes are not to blame for silence while there is
+        // no leader.
+        controller->sightings.began_ms = now;
         return STATUS_NOT_LEADER;
     }
     if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
         return STATUS_NO_LEADER;
     }
     if (now > controller->sightings.now_ms + SILENCE_MS / 2) {
-        controller->sightings.began_ms = now; // This process stood still.
+        // This process has stalled and may have missed reports, so restart the wait for them.
+        controller->sightings.began_ms = now;
     }
     sightings_advance(&controller->sightings, now);
     controller->sightings.level = machine_feature_level(broker->machine);
@@ -249,7 +254,8 @@ static bool read_sighting(const struct command *command, struct node_sighting *s
     return true;
 }
 
-/* Until it has a topology, a restored cluster knows those of its predecessor by their epoch. */
+/* Whether a reporting node's topology belongs to another cluster record. A restored cluster that
+ * has no topology yet recognizes those from before the restore by their lower epoch. */
 static bool is_of_another_record(const struct controller *controller, uint64_t record_id,
                                  uint64_t revision)
 {
@@ -284,7 +290,8 @@ static bool voters_have_reported(const struct controller *controller,
     return true;
 }
 
-/* After the metadata group has lost its log, or the end of it, the nodes' copies are the newest. */
+/* Adopts the topology that a node has uploaded, if it is newer. After the metadata group has lost
+ * all or the end of its log, the nodes' copies are the newest. */
 static enum status take_upload(struct controller *controller, struct request *request)
 {
     const struct topology *own = controller->topology;
@@ -297,7 +304,7 @@ static enum status take_upload(struct controller *controller, struct request *re
         status = request_fail(request, STATUS_REFUSED,
                               "this metadata group is of another lineage than the node's topology");
     }
-    // A voter may yet say that it was restored.
+    // A first topology waits for all voters' reports, because one of them may yet report a restore.
     bool heard =
         voters_have_reported(controller, &report) || sightings_settled(&controller->sightings);
     if (status == STATUS_OK &&
@@ -305,7 +312,8 @@ static enum status take_upload(struct controller *controller, struct request *re
         log_warn(controller->broker->log,
                  "taking the topology of a node, which is newer than the record",
                  "revision=%" PRIu64, upload->revision);
-        // The metadata group's members are whatever its log says now.
+        // The metadata group's own log decides its members, so the upload must not make a node
+        // delete its metadata replica.
         upload->groups[0].left = (struct node_set){0};
         status = controller_propose(controller, upload, NULL, (struct slice){0});
     }
@@ -313,8 +321,9 @@ static enum status take_upload(struct controller *controller, struct request *re
     return status;
 }
 
-/* The node has replaced this topology by one of a later epoch. It repeats the upload until nothing
- * of it is news. */
+/* Merges a topology that a node had before the record's recovery began a new epoch. Returns
+ * STATUS_BUSY if that changed anything, so the node repeats the upload until it adds nothing
+ * new. */
 static enum status take_former(struct controller *controller, struct slice text)
 {
     struct topology *former = topology_copy(NULL);
@@ -330,7 +339,8 @@ static enum status take_former(struct controller *controller, struct slice text)
     return status;
 }
 
-/* Names the groups whose data the node must keep for now, although it has left them. */
+/* Adds the response field `keep`: the numbers of the groups that the node has left, but whose data
+ * it must not delete yet. */
 static void add_kept(struct controller *controller, struct request *request, uint64_t id)
 {
     struct buf *names = &controller->kept;
@@ -348,8 +358,9 @@ static void add_kept(struct controller *controller, struct request *request, uin
     }
 }
 
-/* accept-loss begins no epoch, so every group has to confirm its items again. The node repeats its
- * word until the log has forgotten the earlier confirmations. */
+/* Handles a node's report that the metadata group's log has lost entries (accept-loss). That begins
+ * no epoch, so the record drops its markers that it knows each group's items. The node repeats its
+ * report until those drops are applied. */
 static void take_loss(struct controller *controller, struct request *request)
 {
     if (controller->loss == LOSS_WRITTEN && controller->writes == 0) {
@@ -397,11 +408,14 @@ enum status controller_node_report(struct controller *controller, struct request
         return request_fail(request, STATUS_EXISTS,
                             "a running node at another address has nodeId %" PRId64, id);
     }
-    // A node that has just started names its record before it names a revision.
+    // A node that has just started reports a record id with revision 0. Count that as revision 1,
+    // so that the controller asks for its topology instead of creating a new one.
     sighting.revision += topology == NULL && record_id != 0 && sighting.revision == 0;
     *known = sighting;
     if (sighting.revision > (topology == NULL ? 0 : topology->revision)) {
-        known->revision = topology == NULL ? sighting.revision : 0; // Its revisions are not ours.
+        // A revision beyond the record's does not show that the node has carried out any of the
+        // record's.
+        known->revision = topology == NULL ? sighting.revision : 0;
         if (request->command->body.size > 0) {
             return take_upload(controller, request);
         }
@@ -426,8 +440,9 @@ enum status controller_node_report(struct controller *controller, struct request
 
 /* --- Time --------------------------------------------------------------------------------- */
 
-/* Only once every voter's node has said that it has no topology: it might be the last copy. A
- * restore wants none of those, so it does not wait for a host that is away. */
+/* Creates the cluster's first topology, but only once every voter's node has reported that it has
+ * none, because a node's copy might be the last one. A restore discards such copies, so it does not
+ * wait for an absent node. */
 static void found(struct controller *controller, const struct group_report *report)
 {
     struct broker *broker = controller->broker;
@@ -456,8 +471,9 @@ static void found(struct controller *controller, const struct group_report *repo
     free(topology);
 }
 
-/* Until the nodes have had the time to report, one of them may have a newer topology. From then on
- * the revision outranks all that the lost members can ever reach. */
+/* After a recovery, raises the topology's revision into the new epoch, above any revision that the
+ * lost members can reach. It first gives the nodes time to report, because one may have a newer
+ * topology. */
 static void enter_epoch(struct controller *controller)
 {
     struct topology *draft = controller->draft;
@@ -474,7 +490,8 @@ static void enter_epoch(struct controller *controller)
     reset_draft(controller);
 }
 
-/* A leader was elected on its own ports, so those are the metadata group's. */
+/* Copies this node's metadata port offset into the draft, and returns true if that changed it. This
+ * leader was elected on those ports, so the metadata group really uses them. */
 static bool adopt_offset(struct controller *controller)
 {
     struct topology *draft = controller->draft;

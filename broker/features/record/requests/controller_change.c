@@ -1,4 +1,5 @@
-/* RAFTMQ_CLUSTER_CHANGE: reads an operator's command, plans it, and responds with the plan. */
+/* Serves RAFTMQ_CLUSTER_CHANGE: reads an operator's command, plans it, starts it if allowed, and
+ * responds with the plan. */
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/features/record/requests/controller_internal.h"
 #include "broker/features/record/requests/placement.h"
@@ -36,7 +37,7 @@ static bool flag(const struct command *command, const char *name)
     return slice_equals_text(field(command, name), "true");
 }
 
-/* Leaves *out as it is if the field is absent. */
+/* Reads an optional number from 0 to `max`. Leaves *out as it is if the field is absent. */
 static bool read_number(struct request *request, const char *name, uint32_t max, uint32_t *out)
 {
     int64_t value = *out;
@@ -226,7 +227,8 @@ static void put_plan(const struct controller *controller, const struct topology 
     json_end(&json, '}');
 }
 
-/* A new leader must not mistake a node that has yet to report for one that is down. */
+/* Whether all active nodes and groups have reported, or have had the time to. A new controller must
+ * not plan as if a node that has yet to report were down. */
 static bool has_heard_enough(const struct controller *controller)
 {
     const struct topology *topology = controller->topology;

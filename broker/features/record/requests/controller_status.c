@@ -1,4 +1,5 @@
-/* RAFTMQ_CLUSTER_STATUS: the topology, and what the controller has heard. */
+/* Serves RAFTMQ_CLUSTER_STATUS, which returns the topology and the latest reports of nodes and
+ * broker groups. */
 #include "broker/core/metadata/convert.h"
 #include "broker/features/record/requests/controller_internal.h"
 #include "broker/features/record/requests/planner.h"
@@ -106,7 +107,8 @@ static void put_holders(struct json_writer *json, const struct controller *contr
     json_end(json, ']');
 }
 
-/* By broker group: the settings, or false if it has none. One that is not known is left out. */
+/* Writes a consumer group's settings in each broker group, or false where it does not exist. A
+ * broker group whose items the record does not know is left out. */
 static void put_group_settings(struct json_writer *json, const struct controller *controller,
                                struct slice name)
 {

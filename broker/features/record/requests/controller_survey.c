@@ -1,5 +1,7 @@
-/* A repeated pass over the record, in steps of bounded work. It removes what groups no longer have
- * or have taken, compares what they have, and gives a starting group the consumer groups. */
+/* The survey is a repeated pass over the record's items, in steps of bounded work. It removes the
+ * mirrors of items that a broker group no longer has, and the changes that a group has already
+ * applied. It also finds items that differ between groups, and gives a starting group the cluster's
+ * consumer groups. */
 #include "broker/features/record/requests/controller_internal.h"
 #include "broker/machine/state/feature.h"
 #include "broker/machine/state/rows.h"
@@ -10,7 +12,7 @@ struct visit {
     struct controller *controller;
     const struct machine *machine;
     struct item *item;
-    size_t place; /* Of its group in the topology. */
+    size_t place; /* The index in topology.groups of the broker group that the item concerns. */
     struct slice inner;
     size_t lookups;
 };
@@ -20,7 +22,8 @@ static bool serves(const struct topology_group *group)
     return group->state != GROUP_STARTING && group->state != GROUP_RETIRED;
 }
 
-/* A failure leaves the work to the next pass. */
+/* After a failed write, keeps this pass from relying on having seen all items. The next pass
+ * repeats the work. */
 static void note_write(struct controller *controller, enum status status)
 {
     controller->survey.all_known &= status == STATUS_OK;
@@ -38,7 +41,7 @@ static void note_conflict(struct visit *visit)
     bool user = visit->inner.data[0] == ITEM_USER;
     conflicts->users += user;
     conflicts->others += !user;
-    // Users come first, because a new group cannot have them.
+    // List conflicting users first, because a new broker group does not receive them.
     if (conflicts->named < CONFLICTS_NAMED || (user && conflicts->users <= CONFLICTS_NAMED)) {
         size_t at = conflicts->named < CONFLICTS_NAMED ? conflicts->named++ : CONFLICTS_NAMED - 1;
         for (; user && at > 0; at--) {
@@ -49,7 +52,8 @@ static void note_conflict(struct visit *visit)
     }
 }
 
-/* Queue counts and permissions differ between groups as a matter of course. */
+/* Whether two broker groups' values of an item match. A topic's queue counts and permissions are
+ * ignored, because they routinely differ between groups. */
 static bool agrees(struct slice inner, struct slice a, struct slice b)
 {
     struct topic_row left;
@@ -64,7 +68,8 @@ static bool agrees(struct slice inner, struct slice a, struct slice b)
 
 enum comparison { NOT_FIRST, ALL_AGREE, SOME_LACK_IT, SOME_DIFFER };
 
-/* Only the first group that has an item compares it with the others. */
+/* Compares an item across the serving broker groups. Returns NOT_FIRST if an earlier group has the
+ * item too, so that each item is compared only once. */
 static enum comparison compare(struct visit *visit)
 {
     const struct topology *topology = visit->controller->topology;
@@ -88,8 +93,8 @@ static enum comparison compare(struct visit *visit)
     return result;
 }
 
-/* A user that only some groups have may be one whose deletion was interrupted, so it is not spread.
- */
+/* Makes a user from before feature level 3 cluster-wide if all broker groups agree on it. A user
+ * that only some groups have is not spread, because its deletion may have been interrupted. */
 static void visit_user(struct visit *visit)
 {
     struct controller *controller = visit->controller;
@@ -112,7 +117,8 @@ static bool has_stamp(const struct item *item, uint64_t stamp)
     return item != NULL && item->stamp >= stamp;
 }
 
-/* Where groups differ, the latest change wins, and any setting beats a creation on first use. */
+/* Gives a consumer group to each starting broker group. Where the existing groups differ, the
+ * latest change wins, and explicit settings beat an automatic creation. */
 static void seed_consumer_group(struct visit *visit)
 {
     struct controller *controller = visit->controller;
@@ -134,7 +140,8 @@ static void seed_consumer_group(struct visit *visit)
     }
 }
 
-/* False, and the item is removed, if its group is gone. */
+/* Looks up the broker group that the visited item concerns. If that group is unknown or retired,
+ * removes the item and returns false. */
 static bool find_group(struct visit *visit, int32_t number)
 {
     const struct topology *topology = visit->controller->topology;
@@ -161,7 +168,8 @@ static void visit_mirror(struct visit *visit)
     uint8_t kind = visit->inner.data[0];
     if (session != 0 && visit->item->mark != session &&
         sightings_group(&controller->sightings, group)->session == session) {
-        // The group did not report it. A tombstone remembers that it held a topic.
+        // The group did not report this item, so it no longer has it. A topic leaves a tombstone,
+        // which records that the group once held it.
         remove_item(visit, kind == ITEM_TOPIC ? ITEM_SWAP : ITEM_DROP);
     } else if (kind == ITEM_USER && serves(group)) {
         visit_user(visit);
@@ -175,8 +183,9 @@ static void visit_mirror(struct visit *visit)
     }
 }
 
-/* From level 4 on, the group reports that it has carried the deletion out. Other groups have
- * copies, so it ends as a tombstone. */
+/* Ends a deferred deletion whose broker group is gone, or is below feature level 4 and has received
+ * it. From level 4 on, the group itself reports that it is done. The item ends as a tombstone,
+ * because other groups have copies of it. */
 static void visit_deletion(struct visit *visit, int32_t number)
 {
     struct controller *controller = visit->controller;
@@ -259,7 +268,8 @@ static void finish(struct controller *controller)
         if (group->state == GROUP_STARTING && !sighting->seeding_done && survey->all_known &&
             survey->all_told && survey->sessions[i] != 0) {
             sighting->seeding_done = true;
-            sighting->current = false; // Its next report tells whether it has taken them.
+            // Only the group's next report can show that it has applied the consumer groups.
+            sighting->current = false;
         }
     }
     survey->phase = SURVEY_RESTING;
@@ -270,7 +280,7 @@ void survey_step(struct controller *controller)
 {
     struct survey *survey = &controller->survey;
     struct visit visit = {.controller = controller, .machine = controller->broker->machine};
-    // Each step sees what the last one wrote.
+    // Wait for the previous step's writes to be applied, so that this step sees them.
     if (controller->writes > 0 ||
         (survey->phase == SURVEY_RESTING && controller->sightings.now_ms < survey->due_ms)) {
         return;

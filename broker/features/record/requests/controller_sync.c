@@ -1,7 +1,7 @@
 /* The controller's exchange of items with broker groups (sync_wire.h).
  *
- * A session lasts while both leaders stay. Each begins with everything, in both directions, so
- * neither side has to know whether the other was restored from a backup. */
+ * A session lasts until either side's leader changes. Each session begins by exchanging all items
+ * in both directions, so neither side has to know whether the other was restored from a backup. */
 #include "broker/features/record/requests/controller_internal.h"
 #include "broker/features/record/requests/first_use.h"
 #include "broker/features/record/requests/item_exchange.h"
@@ -15,12 +15,15 @@
 
 enum { EXAMINED_MAX = 8 * SYNC_ITEMS_MAX };
 
-/* A request that gets its response when the log has applied what it brought. */
+/* A request that gets its response once the items that it brought are applied in the metadata
+ * group's log. */
 struct exchange {
     struct controller *controller;
     struct reply_to to;
     uint64_t epoch;
-    struct group_sighting *sighting; /* Valid in that epoch; NULL for a spread. */
+    /* The reporting group's state, valid while controller.epoch equals `epoch`. NULL for
+     * RAFTMQ_CLUSTER_SPREAD. */
+    struct group_sighting *sighting;
     uint64_t session;
     size_t unapplied;
     enum status status;
@@ -43,7 +46,8 @@ static void put_items(const struct controller *controller, int32_t number,
             break;
         }
         response->taken = item->sequence;
-        // Below level 4 a group would delete later messages too, so a topic waits for the upgrade.
+        // Below feature level 4, send a consumer group's deletion as a tombstone. A topic's
+        // deletion waits for the upgrade, because the group would also delete later messages.
         if (response->level < FEATURE_LEVEL_4 && item->present &&
             record_key_parse(item->node.key, ITEM_DELETION, &addressee, &inner) &&
             addressee == number && inner.data[0] == ITEM_CONSUMER_GROUP) {
@@ -154,7 +158,8 @@ static void count(struct exchange *exchange, enum status status)
     exchange->status = status == STATUS_OK ? exchange->status : status;
 }
 
-/* Claims ask the group again, whatever topics it has reported. */
+/* Drops the marker that the record knows all of the group's items. Transaction claims then ask the
+ * group again, whichever topics it has reported. */
 static void forget_group(struct exchange *exchange)
 {
     const struct item *known = record_mirror(exchange->controller->broker->machine,
@@ -193,7 +198,8 @@ static void spread_first_use(struct exchange *exchange, const struct operation_i
         if (group->state != GROUP_ACTIVE || group->number == exchange->sighting->number) {
             continue;
         }
-        // The equal offer of a deleted topic would stand in for this one, and may be taken already.
+        // Drop an earlier intent for a since deleted topic of this name. It would equal the new one
+        // and hide it, although the group may have applied it already.
         const struct item_key key = record_key(ITEM_INTENT, group->number, reported->key);
         const struct item *old =
             machine_item_find(controller->broker->machine, item_key_slice(&key));
@@ -210,7 +216,8 @@ static void adopt(struct exchange *exchange, const struct operation_item *report
     const struct machine *machine = exchange->controller->broker->machine;
     const struct item *item = machine_item_find(machine, reported->key);
     bool own = item_class_of(reported->key) == ITEMS_OWN;
-    // Nobody knows how old a user from before level 3 is, so the survey compares all groups first.
+    // A user from before feature level 3 has no real stamp, so it is only mirrored until the survey
+    // has compared it across all groups.
     if (own || (reported->stamp == STAMP_WEAK && item == NULL)) {
         mirror(exchange, reported);
         return;
@@ -231,7 +238,8 @@ static bool report_valid(const struct group_report *report)
            !node_set_has(&report->standbys, 0);
 }
 
-/* STATUS_OK if the report is the newest word of its group. */
+/* Validates a broker group's report, and finds the controller's entry for that group. Returns
+ * STATUS_OK if the report is the group's newest. */
 static enum status admit(struct controller *controller, struct request *request,
                          const struct group_report *report, struct group_sighting **out)
 {
@@ -260,7 +268,8 @@ static enum status admit(struct controller *controller, struct request *request,
     if (sighting == NULL || sighting->writing) {
         return sighting == NULL ? STATUS_LIMIT : STATUS_BUSY;
     }
-    // A restored group starts at a lower term, so only a leader that still reports can outrank.
+    // An older term or round is rejected only while the newer leader still reports, because a
+    // restored group starts at a lower term.
     const struct group_report *last = &sighting->report;
     bool overtaken =
         report->term < last->term || (report->term == last->term && report->round <= last->round);
@@ -317,11 +326,14 @@ enum status controller_group_sync(struct controller *controller, struct request 
                                                  sighting->number, &item, first_use)) {
             spread_first_use(exchange, &item);
         }
-        if (exchange->status == STATUS_OK) { // Or the repeated report would not spread it.
+        // Adopt the item only if spreading it worked. Otherwise the repeated report would find it
+        // known and not spread it.
+        if (exchange->status == STATUS_OK) {
             adopt(exchange, &item);
         }
     }
-    // Claims may skip the group from here on, so all its items must be in the log.
+    // Once a group is marked as known, transaction claims may skip it. So set the mark only when
+    // all its items are in the log.
     if (report.standby) {
         forget_group(exchange);
     } else if (report.complete && report.guards && exchange->status == STATUS_OK &&
@@ -336,7 +348,8 @@ enum status controller_group_sync(struct controller *controller, struct request 
 
 /* --- Other requests of groups ------------------------------------------------------------- */
 
-/* A deletion has a key of its own, so a later creation does not replace it. */
+/* Records a change or deletion for broker group `number` to apply later. From feature level 4 on, a
+ * deletion has its own key, so a later creation does not replace it. */
 static enum status defer(struct exchange *exchange, int32_t number, struct operation_item item,
                          bool keeps_offsets)
 {
@@ -348,7 +361,8 @@ static enum status defer(struct exchange *exchange, int32_t number, struct opera
         item_class_of(item_key_slice(&key)) == ITEM_CLASSES) {
         return controller_intend(exchange->controller, number, &item, &waiter);
     }
-    // One clock orders them, whichever groups passed them on.
+    // Stamp the change with the record's clock, so that changes are ordered whichever group
+    // forwarded them.
     item.stamp = broker_now_ms(broker);
     item.stamp = earlier != NULL && earlier->stamp >= item.stamp ? earlier->stamp + 1 : item.stamp;
     if (item.value.size > 0) {
@@ -380,7 +394,8 @@ enum status controller_spread(struct controller *controller, struct request *req
             return request_fail(request, STATUS_NOT_FOUND,
                                 "the cluster record does not have all of these broker groups");
         }
-        // The caller could not see it, and would replace its retention and queues.
+        // Reject a new topic that the group already has. The caller could not see that topic, and
+        // would replace its retention and queues.
         if (slice_equals_text(kind, "new-topic") &&
             record_group_keeps(controller->broker->machine, group->number, item.key)) {
             return request_fail(request, STATUS_INVALID_ARGUMENT, "%s has this topic already",
@@ -396,7 +411,8 @@ enum status controller_spread(struct controller *controller, struct request *req
     return STATUS_PENDING;
 }
 
-/* A recovered record may have lost that a group took a topic, or even that it began to serve. */
+/* Whether the group has yet to report all its items since the record was recovered. A recovered
+ * record may not know that the group has a topic, or even that it began to serve. */
 static bool is_unconfirmed(const struct controller *controller, const struct topology_group *group)
 {
     const struct topology *topology = controller->topology;
@@ -413,7 +429,8 @@ static bool is_unconfirmed(const struct controller *controller, const struct top
     return !confirmed;
 }
 
-/* A voter's node tells in its first report whether the log has lost entries. */
+/* Whether the metadata group's log may have lost entries. Each voter's node says so in its first
+ * report, so this is also true while such reports are outstanding. */
 static bool may_have_lost_entries(const struct controller *controller)
 {
     struct group_report own;

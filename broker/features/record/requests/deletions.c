@@ -15,7 +15,9 @@ enum { RUNNING_MAX = 64, EXAMINED_MAX = 4096, RETRY_MS = 1000 };
 struct deletion {
     struct item_key key;
     uint64_t stamp;
-    uint64_t before_ms; /* The stamp by this log's clock, if that is earlier. */
+    /* Only data from before this log time is deleted. It is the order's stamp, moved back to allow
+     * for a slow clock or for the group's absence. */
+    uint64_t before_ms;
 };
 
 void deletions_note_clock(struct broker *broker, uint64_t clock_ms)
@@ -25,7 +27,8 @@ void deletions_note_clock(struct broker *broker, uint64_t clock_ms)
     broker->cluster->deletions.behind_ms = clock_ms > now_ms ? clock_ms - now_ms : 0;
 }
 
-/* The life without a name. Its stamp is the log time since which the group has been unaware. */
+/* The key of the ITEM_LIFE with an empty name. Its stamp is the log time since which the group has
+ * been serving although it may have missed deletion orders. */
 static struct slice unaware_key(void)
 {
     static const uint8_t key[] = {ITEM_LIFE};

@@ -1,6 +1,6 @@
-/* The leader carries out the deletions that were ordered while its group was away
- * (docs/decisions/0092): it purges the messages from before the order, and apply then removes the
- * topic or consumer group unless it holds something later. Loop thread only. */
+/* A broker group's leader carries out the deletions that were ordered while the group was away
+ * (decision 0092). It purges the messages from before the order. Apply then removes the topic or
+ * consumer group, unless that has been used since. Loop thread only. */
 #ifndef BROKER_FEATURES_RECORD_REQUESTS_DELETIONS_H
 #define BROKER_FEATURES_RECORD_REQUESTS_DELETIONS_H
 
@@ -10,23 +10,27 @@
 
 struct broker;
 
-/* Begins zeroed. */
+/* The leader's progress with deferred deletions. Starts zeroed. */
 struct deletions {
-    uint64_t cursor; /* The last shared item that was examined. */
+    /* The sequence number of the last shared item that was checked for a deletion order. */
+    uint64_t cursor;
     size_t running;
-    bool failed;       /* One must be tried again, */
-    uint64_t retry_ms; /* at this monotonic time. */
+    bool failed;       /* A deletion has failed, and must be retried. */
+    uint64_t retry_ms; /* The monotonic time at which failed deletions are retried. */
     bool clock_known;
-    uint64_t behind_ms; /* This log's clock is so far behind the one that stamps orders. */
+    /* How far this group's log time is behind the clock that stamps the deletion orders. */
+    uint64_t behind_ms;
 };
 
-/* A response that may bring orders has this log time of its sender; 0 if it has none. */
+/* Notes the sender's log time from a response that may bring deletion orders. `clock_ms` is 0 if
+ * the response has none. */
 void deletions_note_clock(struct broker *broker, uint64_t clock_ms);
-/* The group has been away. No order that it has missed deletes what it takes from now on, even if
- * its clock is corrected before it learns of that order. */
+/* Logs the time at which the group returned from an absence. No deletion order that it has missed
+ * then deletes messages stored after that time, even if the group's clock is corrected before it
+ * learns of the order. */
 void deletions_note_unaware(struct broker *broker);
 void deletions_turn(struct broker *broker);
-/* Has each order in this log had its attempt? */
+/* Whether every deletion order in this group's log has been attempted. */
 bool deletions_done(const struct broker *broker);
 
 #endif

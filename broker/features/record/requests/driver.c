@@ -7,7 +7,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* A producer's retries of one half message end within this time, whatever the grace. */
+/* A producer's retries of one half message end within this time, regardless of the operation's
+ * grace period. */
 enum { TWIN_WINDOW_MS = 10000 };
 
 #define CAN_END (STATE_BIT(GROUP_ACTIVE) | STATE_BIT(GROUP_RETIRED))
@@ -77,7 +78,8 @@ static bool has_moves(const struct topology *topology, uint32_t operation)
 
 /* --- Decommissioning a node --------------------------------------------------------------- */
 
-/* An operator may decommission the node again before the canceled operation has ended. */
+/* Whether a decommission of the node is running. An operator may start one again before a canceled
+ * one has ended. */
 static bool is_leaving_again(const struct topology *topology, unsigned id)
 {
     bool found = false;
@@ -153,8 +155,8 @@ static void start_group(struct driving *driving, struct topology_group *group, u
                 group->name.text);
 }
 
-/* A new group starts only with all its nodes, and a replica moves only once the group has started.
- */
+/* Whether a new group can never start, because one of its nodes is down and being decommissioned. A
+ * new group needs all its nodes to start, and its replicas can move only after that. */
 static bool has_lost_founder(const struct driving *driving, const struct topology_group *group)
 {
     const struct sightings *sightings = driving->sightings;
@@ -217,8 +219,9 @@ static bool is_empty(struct driving *driving, const struct topology_operation *o
     return report->scanned_revision >= operation->revision;
 }
 
-/* A half message elsewhere may have a twin that this group has delivered, and only this group knows
- * that. */
+/* Whether the other groups have decided all transactions from before the retiring group stopped
+ * taking sends. Such a half message may have a duplicate that the retiring group has delivered, and
+ * only that group knows. */
 static bool has_no_twins(struct driving *driving, const struct topology_operation *operation)
 {
     const struct topology *topology = driving->topology;
@@ -245,7 +248,8 @@ static bool has_no_twins(struct driving *driving, const struct topology_operatio
     return true;
 }
 
-/* A follower decides by its own node's topology whether it takes a send. */
+/* Whether all of the group's running nodes have this topology revision. All must have it, because a
+ * follower accepts or rejects a send by its own node's topology. */
 static bool is_known_to_all(const struct driving *driving, const struct topology_group *group,
                             uint64_t revision)
 {

@@ -1,5 +1,6 @@
-/* The record follows what happens outside its operations: nodes that start, groups that are
- * appended to the configuration, and memberships that change by `node add` or `unsafe-recover`. */
+/* Updates the topology with changes that no operation made: nodes that start, groups that are
+ * appended to the configuration, and memberships that change by `node add` or `unsafe-recover`.
+ * Also decides where the metadata group's replicas belong. */
 #include "broker/features/record/requests/driver_internal.h"
 #include "broker/features/record/requests/placement.h"
 #include "broker/features/record/requests/planner.h"
@@ -45,7 +46,8 @@ static bool is_referred_to(const struct topology *topology, int32_t number)
     return found;
 }
 
-/* The configuration may have renamed or renumbered a group. */
+/* Removes a vanished group whose name or number a reporting group uses. That happens when the
+ * configuration renames or renumbers a group. */
 static void make_way(struct driving *driving, struct topology_group *old)
 {
     if (old != NULL && sightings_group_vanished(driving->sightings, old) &&
@@ -132,7 +134,8 @@ void driver_abandon_move(struct topology *topology, int32_t group)
     memmove(&topology->moves[at], move + 1, (--topology->move_count - at) * sizeof *move);
 }
 
-/* False for a rival. */
+/* Records the lineage (id, epoch and membership index) that a group reports. Returns false if the
+ * record rejects that lineage as SUCCESSION_RIVAL. */
 static bool adopt_lineage(struct driving *driving, struct topology_group *group,
                           const struct group_report *report)
 {
@@ -144,8 +147,9 @@ static bool adopt_lineage(struct driving *driving, struct topology_group *group,
     if (succession == SUCCESSION_RECOVERED) {
         driver_abandon_move(driving->topology, group->number);
     }
+    // Any different membership index is adopted, because a restore lowers it.
     if (succession != SUCCESSION_SAME || lineage.id != group->lineage.id ||
-        (lineage.change != 0 && lineage.change != group->lineage.change)) { // A restore lowers it.
+        (lineage.change != 0 && lineage.change != group->lineage.change)) {
         group->lineage = lineage;
         driving->changed = true;
     }
@@ -174,12 +178,13 @@ void driver_adopt(struct driving *driving)
 
 /* --- The metadata group ------------------------------------------------------------------- */
 
-/* Its voters belong on active nodes that hold a broker group, because operators know that such a
- * node must keep running. Returns how many it should have; 0 if that is not known yet. */
+/* Finds the nodes on which the metadata group's voters belong: active nodes that hold a broker
+ * group, because operators know that those must keep running. Returns how many voters it should
+ * have, or 0 if that is not known yet. */
 static unsigned find_homes(const struct topology *topology, struct node_set *homes)
 {
     unsigned wanted = REPLICAS_USUAL;
-    // A leaving node counts, because another node is about to get its replicas.
+    // A leaving node counts as a holder too, because another node is about to get its replicas.
     struct node_set holders = {0};
     *homes = (struct node_set){0};
     for (size_t i = 1; i < topology->group_count; i++) {
@@ -188,7 +193,7 @@ static unsigned find_homes(const struct topology *topology, struct node_set *hom
         if (count == 0 && group->state != GROUP_RETIRED) {
             return 0;
         }
-        // A group that moves has one more than it keeps.
+        // Do not count the extra replica that a group has during a move.
         count -= driver_active_move(topology, group->number) != NULL;
         wanted = count >= METADATA_VOTERS_MAX ? METADATA_VOTERS_MAX : wanted;
         NODE_SET_FOREACH(id, &group->replicas)
@@ -200,7 +205,8 @@ static unsigned find_homes(const struct topology *topology, struct node_set *hom
     return node_set_count(&holders) < wanted ? node_set_count(&holders) : wanted;
 }
 
-/* A voter without a home, or else one that shares a rack while another rack has none. */
+/* Returns a metadata voter that should move: one that is not in `homes`, or else one that shares a
+ * rack while another rack has no voter. 0 if there is none. */
 static unsigned find_misplaced(const struct topology *topology, const struct node_set *voters,
                                const struct node_set *homes, const struct node_set *candidates)
 {
@@ -247,7 +253,8 @@ void driver_place_metadata(struct driving *driving)
     struct node_set rest = placement_after(*voters, from, 0);
     bool lacks = homed < wanted || node_set_has(&homes, from);
     unsigned to = lacks ? placement_choose(topology, &candidates, &rest) : 0;
-    // Without a successor a voter goes last, and only if no other node could ever take its place.
+    // A voter leaves without a replacement only if none is needed, and only after its node's broker
+    // replicas have left.
     if (to != 0 || (from != 0 && !lacks && placement_load(topology, from) == 0)) {
         topology->moves[topology->move_count++] = (struct topology_move){
             .group = METADATA_NUMBER, .from = (uint8_t)from, .to = (uint8_t)to};

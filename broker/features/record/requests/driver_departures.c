@@ -1,5 +1,6 @@
-/* A departure permits a node to delete one directory, whose log ends no later than the group's did
- * when the node left. Whatever appears there afterwards is an old image. */
+/* A departure records that a node has left a group. It permits the node to delete one data
+ * directory, whose log ends no later than the group's did at that moment. Any directory that
+ * appears there afterwards is an old disk image (decision 0088). */
 #include "broker/features/record/requests/driver_internal.h"
 
 static void drop(struct driving *driving, size_t at)
@@ -24,9 +25,12 @@ void driver_depart(struct driving *driving, const struct topology_group *group, 
         return;
     }
     if (topology->departure_count == TOPOLOGY_DEPARTURES_MAX) {
-        drop(driving, 0); // If that node ever returns, it quarantines its data.
+        // Make room by dropping the oldest departure. If that node ever returns, it quarantines its
+        // data.
+        drop(driving, 0);
     }
-    // As far as the record knows, a starting group has never served: no time excuses a message.
+    // As far as the record knows, a starting group has never served. Time 0 permits deleting its
+    // replica only if that has never had a message.
     uint64_t retired_ms = group->state == GROUP_STARTING ? 0 : driving->clock_ms;
     topology->departures[topology->departure_count++] = (struct topology_departure){
         .group = group->number,
@@ -40,7 +44,8 @@ void driver_depart(struct driving *driving, const struct topology_group *group, 
 void driver_end_departures(struct driving *driving)
 {
     const struct topology *topology = driving->topology;
-    ASSERT(!driving->changed); // No node has seen such a change.
+    // This must run first in a step, because no node has seen the changes that the step makes.
+    ASSERT(!driving->changed);
     for (size_t i = topology->departure_count; i-- > 0;) {
         const struct topology_departure *departure = &topology->departures[i];
         const struct topology_group *group = topology_group_numbered(topology, departure->group);

@@ -1,5 +1,6 @@
-/* Keeps each group's intent in step with what an operator has done. No loss of a replica lowers the
- * intended count, except by a move that was asked to. */
+/* Keeps each group's intended replica count and pinned leader in step with the operator's actions.
+ * Losing a replica never lowers the intended count, except through a move that was meant to remove
+ * it. */
 #include "broker/features/record/requests/driver_internal.h"
 #include "broker/features/record/requests/planner.h"
 #include "common/base/feature_level.h"
@@ -13,8 +14,9 @@ static bool has_moves(const struct topology *topology, const struct topology_gro
     return found;
 }
 
-/* A record from before feature level 5 shows only traces of lost replicas. A group keeps its count
- * unless they suggest the usual one, and the cluster has the nodes for it. */
+/* Guesses the intended replica count of a group that has none recorded, as before feature level 5.
+ * It is the current voter count, unless former replicas suggest that the group has shrunk from
+ * REPLICAS_USUAL and the cluster has enough nodes for that. */
 static unsigned first_intent(const struct topology *topology, const struct topology_group *group,
                              unsigned voters)
 {
@@ -42,7 +44,8 @@ static void adopt_count(struct driving *driving, struct topology_group *group)
     if (voters == 0 || sighting->report.changing || !node_set_equals(&members, &group->replicas)) {
         return;
     }
-    // More voters may be replacements under way. Only from one to three is surely growth.
+    // Raise a recorded count only from one to three, which is surely growth. In other cases the
+    // extra voters may be replacements under way.
     if (group->intended == 0 || (group->intended == 1 && voters == REPLICAS_USUAL)) {
         group->intended = (uint8_t)first_intent(driving->topology, group, voters);
         driving->changed = true;

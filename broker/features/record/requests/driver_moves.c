@@ -1,5 +1,6 @@
-/* A replica's move: the target becomes a voter before the source leaves, so the group is never
- * weaker than before. A phase ends only on a report that was made after the phase began. */
+/* Drives a replica's move through its phases. The target becomes a voter before the source leaves,
+ * so the group is never weaker than before. A phase ends only on a report that was made after the
+ * phase began. */
 #include "broker/features/record/requests/driver_internal.h"
 #include "broker/features/record/requests/placement.h"
 #include "common/base/states.h"
@@ -7,7 +8,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* The metadata group gives up a target that stays silent for so long. */
+/* A move of the metadata group is canceled if its target node stays silent for this long. */
 enum { TARGET_PATIENCE_MS = 30000 };
 
 static const struct state_rule phases[] = {
@@ -19,7 +20,8 @@ static const struct state_rule phases[] = {
     [MOVE_REVERTING] = {"reverting", 0},
 };
 
-/* A gateway learns of a phase from its node's topology. */
+/* Added to the clients' grace period, because a gRPC gateway learns of a handover only when its
+ * node gets the new topology. */
 enum { GATEWAY_LAG_MS = 2000 };
 
 enum outcome { GOES_ON, ENDED };
@@ -28,8 +30,10 @@ struct moving {
     struct driving *driving;
     struct topology_move *move;
     struct topology_group *group;
-    struct topology_operation *operation; /* NULL for the metadata group. */
-    struct group_sighting *sighting;      /* NULL: the group is silent. */
+    /* The operation that the move belongs to; NULL for a move of the metadata group. */
+    struct topology_operation *operation;
+    /* The group's latest report and timers; NULL if the group has not reported lately. */
+    struct group_sighting *sighting;
     bool unwanted;
 };
 
@@ -113,7 +117,8 @@ static bool has_turn(const struct moving *moving)
     return copies < COPIES_MAX || move->to == 0 || move->group == METADATA_NUMBER;
 }
 
-/* Other operations, or their cancellation, may have overtaken the plan. */
+/* Whether a waiting move is still valid. Other operations, or their cancellation, may have changed
+ * the group's replicas since it was planned. */
 static bool still_fits(const struct moving *moving)
 {
     const struct topology *topology = moving->driving->topology;
@@ -142,7 +147,8 @@ static enum outcome start(struct moving *moving)
     if (!node_set_has(&moving->driving->sightings->up, move->to)) {
         return wait_for_node(moving, move->to, "take");
     }
-    // A node that was a member before may come back only with an empty directory.
+    // Make the target delete any old data of the group first, because a former member may return
+    // only with an empty directory.
     node_set_put(&moving->group->left, move->to, true);
     return enter(moving, MOVE_CLEARING);
 }
@@ -172,7 +178,8 @@ static enum outcome copy(struct moving *moving)
     return ENDED;
 }
 
-/* Clients keep the address of a former leader until they refresh their routes. */
+/* Waits until the source node has given up leadership, and then for the grace period, because
+ * clients keep a former leader's address until they refresh their routes. */
 static enum outcome hand_over(struct moving *moving)
 {
     const struct sightings *sightings = moving->driving->sightings;
@@ -271,8 +278,8 @@ static enum outcome advance(struct moving *moving)
     UNREACHABLE();
 }
 
-/* Of a move that has ended. A decommission plans anew instead, and a rebalance does not miss a
- * group that is gone. */
+/* Marks the operation as failed if its move has ended without moving the replica. A decommission
+ * plans a new move instead, and a rebalance ignores a group that was retired. */
 static void note_if_failed(const struct moving *moving)
 {
     struct topology_operation *operation = moving->operation;

@@ -10,7 +10,8 @@
 void first_use_note(const struct broker *broker, const struct item *item, struct buf *names)
 {
     struct slice name = slice_from(item->node.key, 1);
-    // A group makes its system topics in the same way. An LMQ's name would hide it in other groups.
+    // Skip system topics, which each group creates for itself. Also skip a topic with an LMQ's
+    // name, which would hide that LMQ in other groups.
     if (item->node.key.data[0] != ITEM_TOPIC || !item->present ||
         topic_is_system_of(name, name_slice(&broker->settings->cluster),
                            name_slice(&broker->group->name)) ||
@@ -19,7 +20,8 @@ void first_use_note(const struct broker *broker, const struct item *item, struct
     }
     const struct item_key key = life_key(ITEM_TOPIC, name);
     const struct item *life = machine_item_find(broker->machine, item_key_slice(&key));
-    // Every deliberate change has a stamp from the birth on.
+    // A stamp from before the topic's creation shows that a send created it, because every
+    // deliberate change has a later one.
     if (life != NULL && item->stamp < life->stamp &&
         broker_now_ms(broker) < life->stamp + FIRST_USE_AGE_MAX_MS) {
         buf_put_slice(names, name);
@@ -54,7 +56,8 @@ bool first_use_spreads(const struct machine *machine, const struct topology *top
     const struct item *intent = machine_item_find(machine, item_key_slice(&key));
     const struct item *mirror = record_mirror(machine, number, reported->key);
     bool is_new = mirror == NULL || !mirror->present || mirror->stamp < reported->stamp;
-    // An intent from before the group's last report of this name was for a deleted topic.
+    // Ignore an intent from before the group's last report of this name, because it was for a topic
+    // that has been deleted.
     bool was_asked = intent != NULL && (mirror == NULL || mirror->sequence < intent->sequence);
     return is_new && !was_asked && !kept_elsewhere(machine, topology, number, reported->key);
 }

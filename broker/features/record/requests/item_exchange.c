@@ -33,7 +33,8 @@ enum status item_propose(struct broker *broker, const struct operation_item *ite
     return status;
 }
 
-/* Apply does not read users, so the leader merges them. */
+/* Merges an offered user with this log's copy, and proposes the result. The leader does the merge
+ * because apply does not parse users. */
 static enum status take_user(struct broker *broker, const struct operation_item *offered,
                              const struct item *item, struct slice held,
                              const struct waiter *waiter)
@@ -60,7 +61,8 @@ enum status item_take(struct broker *broker, const struct operation_item *offere
     if (!level_4 && item_needs_level_4(put.key)) {
         return STATUS_STALE;
     }
-    // A record below level 4 orders a deletion by a tombstone, and leaves offsets alone.
+    // A record below feature level 4 orders a deletion with a tombstone. Convert that to an
+    // ITEM_DELETION, which in this case keeps a consumer group's offsets.
     if (level_4 && put.value.size == 0 && (kind == ITEM_TOPIC || kind == ITEM_CONSUMER_GROUP)) {
         deletion = record_key(ITEM_DELETION, broker->group->number, put.key);
         put.key = item_key_slice(&deletion);

@@ -1,4 +1,5 @@
-/* The response is a sync_response and items, as from the record; for one user, only its item. */
+/* Both sides of RAFTMQ_NEWS. The response is a sync_response followed by items, as from the record.
+ * If the request names one user, the response is only that user's item. */
 #include "broker/features/record/requests/peer_news.h"
 
 #include "broker/features/record/record.h"
@@ -26,7 +27,8 @@ struct inquiry {
     bool repeats;
 };
 
-/* Only the record may adopt a user without a stamp. */
+/* Whether a peer may pass this item to group `number`: a user, or a deletion for that group. Users
+ * without a real stamp are excluded, because only the record may adopt those. */
 static bool is_news_for(struct slice key, uint64_t stamp, int32_t number)
 {
     int32_t addressee = 0;
@@ -149,8 +151,8 @@ static void ask(struct inquiry *inquiry)
                             inquiry);
 }
 
-/* One replica on each node, since nodes fail and not groups.
- */
+/* Asks only one replica on each node, because failures hit whole nodes rather than single
+ * groups. */
 void peer_news_ask(struct broker *broker, size_t *running)
 {
     const struct topology *topology = broker->topology;

@@ -114,11 +114,13 @@ struct topology *placement_project(const struct topology *topology)
 
 struct leaders {
     struct topology *topology;
-    struct node_set able[TOPOLOGY_GROUPS_MAX]; /* By the group's place in the topology. */
+    /* The nodes that may lead each group, indexed like topology.groups. */
+    struct node_set able[TOPOLOGY_GROUPS_MAX];
     unsigned led[NODE_ID_MAX + 1];
 };
 
-/* Voters that are here to stay; if there is none, any voter that is not about to go. */
+/* Returns the group's voters that no move is adding or removing. Those on active nodes are
+ * preferred: the others count only if there is no such voter. */
 static struct node_set able_to_lead(const struct topology *topology,
                                     const struct topology_group *group)
 {
@@ -138,7 +140,8 @@ static struct node_set able_to_lead(const struct topology *topology,
     return node_set_count(&staying) > 0 ? staying : voters;
 }
 
-/* The choice of a group without a record, so that building the record moves no leader. */
+/* Returns the leader that a group would prefer without a cluster record, so that creating the
+ * record moves no leader. */
 static unsigned first_choice(const struct node_set *able, int32_t number)
 {
     unsigned count = node_set_count(able);
@@ -150,8 +153,9 @@ static unsigned first_choice(const struct node_set *able, int32_t number)
     return id;
 }
 
-/* Searches breadth first for a chain of groups that ends at a node with two fewer, and shifts each
- * of them by one. False if there is none. */
+/* Takes one leadership off node `source`. A breadth-first search finds a chain of groups that ends
+ * at a node that leads at least two fewer, and each group's leadership moves one node along it.
+ * Returns false if there is no such chain. */
 static bool relieve(struct leaders *leaders, unsigned source)
 {
     struct topology_group *groups = leaders->topology->groups;
@@ -198,7 +202,7 @@ void placement_balance_leaders(struct topology *topology)
         }
         leaders->led[group->leader] += is_broker_group(group);
     }
-    // Each shift lowers the sum of the squares of the counts, so this ends.
+    // The loop ends, because each shift lowers the sum of the squares of the nodes' leader counts.
     for (bool shifted = true; shifted;) {
         shifted = false;
         for (unsigned id = 1; id <= NODE_ID_MAX; id++) {

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The metadata group must always be able to move. */
+/* Operations leave one slot free, so that the metadata group can always move. */
 enum { PLANNED_MOVES_MAX = TOPOLOGY_MOVES_MAX - 1 };
 
 bool operation_is_running(const struct topology_operation *operation)
@@ -20,7 +20,7 @@ void plan_note(struct planning *planning, enum note_kind kind, const char *forma
     struct plan *plan = planning->plan;
     bool first = (kind == NOTE_WARNING && plan->warnings++ == 0) ||
                  (kind == NOTE_BLOCKER && plan->blockers++ == 0);
-    // The last two places are kept for the first warning and the first blocker.
+    // The last two slots for notes are reserved for the first warning and the first blocker.
     if (plan->note_count + (first ? 0 : 2) < PLAN_NOTES_MAX) {
         va_list arguments;
         va_start(arguments, format);
@@ -45,7 +45,8 @@ static uint32_t grown_by(const struct topology *topology, const struct topology_
 struct node_set plan_welcome_nodes(const struct planning *planning,
                                    const struct topology_group *group, struct node_set nodes)
 {
-    // A move, unlike a removal, also makes the node delete its data.
+    // A node that left through a move stays eligible. Only a move, and not a removal, puts the node
+    // in `left`.
     for (size_t i = 0; i < planning->topology->departure_count; i++) {
         const struct topology_departure *departure = &planning->topology->departures[i];
         if (departure->group == group->number && !node_set_has(&group->left, departure->node)) {
@@ -82,7 +83,8 @@ bool plan_move(struct planning *planning, struct topology_group *group, unsigned
         return false;
     }
     if (to == 0 && grown_by(topology, group) != 0) {
-        // If that one is canceled, the group would end with fewer replicas than the warning names.
+        // Block the removal: if the other operation were canceled, the group would end with fewer
+        // replicas than the warning names.
         plan_note(planning, NOTE_BLOCKER,
                   "Operation %u is adding a replica to %s. Wait for it, or cancel it.",
                   grown_by(topology, group), group->name.text);
@@ -116,7 +118,8 @@ bool plan_move(struct planning *planning, struct topology_group *group, unsigned
 
 /* --- Operations --------------------------------------------------------------------------- */
 
-/* A command that is repeated, perhaps because its response was lost, follows the first one. */
+/* Attaches the command to a running operation of the same kind and subject, and returns true if
+ * there is one. A command may be repeated because its response was lost. */
 static bool follows_running(struct planning *planning, enum operation_kind kind, int32_t subject)
 {
     for (size_t i = 0; i < planning->topology->operation_count; i++) {
@@ -191,7 +194,8 @@ static bool is_usable(struct planning *planning, unsigned id)
     return planning->plan->blockers == 0;
 }
 
-/* Until a group has reported, the record does not know where it runs or which users it has. */
+/* Adds a blocker for each group that has never reported, because the record does not know where it
+ * runs or which users it has. Returns true if the plan has no blockers. */
 static bool all_groups_known(struct planning *planning)
 {
     for (size_t i = 0; i < planning->topology->group_count; i++) {
@@ -267,7 +271,8 @@ static void evacuate(struct planning *planning, bool may_weaken)
         bool weakens = to == 0 || !placement_keeps_racks(projected, &group->replicas, node, to);
         bool possible =
             to != 0 ? node_set_count(&group->replicas) < MEMBERS_MAX : node_set_count(&rest) > 0;
-        // An operator hears of what is impossible; a later attempt just leaves it.
+        // An operator's command plans an impossible move too, so that it shows as a blocker. The
+        // driver's later attempts skip it.
         bool wanted = planning->change != NULL || possible;
         if (wanted && (may_weaken || !weakens) && !plan_move(planning, group, node, to)) {
             return;
@@ -301,7 +306,8 @@ static void plan_decommission(struct planning *planning)
         return;
     }
     if (follows_running(planning, KIND_DECOMMISSION, (int32_t)id)) {
-        // Its targets may be gone, and only an operator may settle for worse ones.
+        // Plan again, because the original targets may be gone. Only an operator's command may
+        // choose targets that lower fault tolerance.
         size_t before = topology->move_count;
         evacuate(planning, true);
         planning->plan->changed = topology->move_count > before;
@@ -413,7 +419,8 @@ static void plan_add_group(struct planning *planning)
         }
         return;
     }
-    // A group has a directory of its name beside each node's lock file, and a topic of its name.
+    // The name must be free, because a group has a directory of that name beside each node's lock
+    // file, and a topic of that name.
     if (slice_equals_text(name, "lock") || planning->change->names_topic) {
         plan_note(planning, NOTE_BLOCKER, "%s has that name. Choose another one.",
                   planning->change->names_topic ? "A topic" : "The lock file of each node");

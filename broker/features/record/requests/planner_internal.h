@@ -1,4 +1,4 @@
-/* Shared by the files of the planner. */
+/* The context of one plan_change(), and the functions that the planner's source files share. */
 #ifndef BROKER_FEATURES_RECORD_REQUESTS_PLANNER_INTERNAL_H
 #define BROKER_FEATURES_RECORD_REQUESTS_PLANNER_INTERNAL_H
 
@@ -6,33 +6,38 @@
 
 struct planning {
     struct topology *topology;
-    struct topology *projected; /* As it will be after all moves, the planned ones included. */
+    /* The topology as it will be after all moves, including those planned so far. */
+    struct topology *projected;
     const struct sightings *sightings;
     const struct change *change;
     struct plan *plan;
-    struct topology_operation *operation; /* NULL until there is one. */
+    /* The operation that is being planned; NULL until one is begun or found. */
+    struct topology_operation *operation;
 };
 
 void plan_note(struct planning *planning, enum note_kind kind, const char *format, ...)
     PRINTF_LIKE(3, 4);
-/* Appends a move of `group`, which belongs to the projection, and warns if it lowers fault
- * tolerance. False if there is no room for it. */
+/* Appends a move of `group`, which must point into planning->projected, and warns if the move
+ * lowers fault tolerance. Returns false if the move cannot be added. */
 bool plan_move(struct planning *planning, struct topology_group *group, unsigned from, unsigned to);
 
-/* Those of `nodes` that no `node remove` or unsafe recovery has taken out of the group. */
+/* Returns `nodes` without those that `node remove` or an unsafe recovery has taken out of the
+ * group. */
 struct node_set plan_welcome_nodes(const struct planning *planning,
                                    const struct topology_group *group, struct node_set nodes);
-/* As placement_choose(), for a replica that the group needs. A node that was taken out of it is the
- * last choice unless it adds a rack, and the plan notes it. */
+/* Chooses a node for a replica that the group needs, like placement_choose(). A node that was taken
+ * out of the group is chosen only as a last resort or if it adds a rack, and the plan then says
+ * so. */
 unsigned plan_choose(struct planning *planning, const struct topology_group *group,
                      const struct node_set *candidates, const struct node_set *replicas);
 
-/* planner_rebalance.c: appends moves. True if it changed a group's intended count. */
+/* Appends the moves of a rebalance (planner_rebalance.c). Returns true if it changed a group's
+ * intended replica count. */
 bool plan_rebalance(struct planning *planning);
 
-/* planner_pins.c */
+/* Pins a group's leadership to the node that the command names (planner_pins.c). */
 void plan_pin(struct planning *planning);
-/* Of all groups, if the change names none. */
+/* Unpins the leader of the group that the command names, or of all groups if it names none. */
 void plan_unpin(struct planning *planning);
 
 #endif

@@ -1,5 +1,6 @@
-/* Pins a group's leadership to a node, and ends such pins. A pin takes no part in the choice of
- * preferred leaders: it moves no other group, and its end restores the balance. */
+/* Pins a group's leadership to a node, and removes such pins. Pins do not affect the choice of
+ * preferred leaders, so a pin moves no other group's leader, and removing it restores the
+ * balance. */
 #include "broker/features/record/requests/planner_internal.h"
 #include "common/base/feature_level.h"
 #include "common/remoting/cluster/group_intent.h"

@@ -1,4 +1,5 @@
-/* A rebalance: first the replica counts, then the racks, then the load. */
+/* Plans a rebalance. It first corrects each group's replica count, then spreads replicas over
+ * racks, and then evens out the nodes' load. */
 #include "broker/features/record/requests/placement.h"
 #include "broker/features/record/requests/planner_internal.h"
 #include "common/remoting/cluster/group_intent.h"
@@ -11,8 +12,8 @@ static bool is_movable(const struct planning *planning, const struct topology_gr
            sightings_group_up(planning->sightings, group) != NULL;
 }
 
-/* The replica that the group misses least: one that is down, shares a rack, or is on a busy node.
- * A pinned leader that is up is the last. */
+/* Returns the node whose replica the group needs least: preferably one that is down, then one that
+ * shares a rack, then the most loaded. A pinned leader that is up comes last. */
 static unsigned most_expendable(const struct planning *planning, const struct topology_group *group)
 {
     const struct topology *projected = planning->projected;
@@ -49,8 +50,9 @@ static bool set_count(struct planning *planning, struct topology_group *group, u
     return room;
 }
 
-/* The moves take the intended count the rest of the way, so that a canceled rebalance leaves the
- * count that it has reached. True if it changes now. */
+/* Brings the group's intended replica count into the range between its current count and `wanted`,
+ * and returns true if that changed it. The moves adjust it the rest of the way, so a canceled
+ * rebalance keeps the count that it has reached. */
 static bool aim_at(struct planning *planning, const struct topology_group *projected,
                    unsigned wanted)
 {
@@ -68,7 +70,8 @@ static bool aim_at(struct planning *planning, const struct topology_group *proje
     return true;
 }
 
-/* A standby that was added by hand waits for an operator, and so is no future voter. */
+/* Returns the group's replicas without the non-voting members that were added by hand, because only
+ * an operator promotes those. */
 static struct node_set future_voters(const struct planning *planning,
                                      const struct topology_group *group)
 {
@@ -82,7 +85,8 @@ static struct node_set future_voters(const struct planning *planning,
     return voters;
 }
 
-/* Adds the replicas that the group lacks, as far as nodes qualify, and removes none. */
+/* Plans moves that add the replicas that the group lacks, as far as suitable nodes exist. It
+ * removes none. */
 static bool restore_count(struct planning *planning, struct topology_group *group)
 {
     struct node_set voters = future_voters(planning, group);
@@ -127,7 +131,8 @@ struct shift {
     unsigned gain;
 };
 
-/* Prefers the widest gap in load, and then a replica that does not lead. */
+/* Updates *best if moving one of this group's replicas evens out the load more. It prefers the
+ * widest gap in load, and then a replica that is not the preferred leader. */
 static void consider(const struct planning *planning, struct topology_group *group,
                      const unsigned *load, struct shift *best)
 {
@@ -198,7 +203,8 @@ bool plan_rebalance(struct planning *planning)
     if (room) {
         even_out(planning);
     }
-    // The moves that are possible still happen, and the operation then ends as failed.
+    // If some replicas found no node, the possible moves still happen, and the operation then ends
+    // as failed.
     if (operation->failure[0] != '\0') {
         plan_note(planning, operation->moves_total == 0 ? NOTE_BLOCKER : NOTE_STEP,
                   "%s. Add a node, or choose a lower count with --replicas.", operation->failure);

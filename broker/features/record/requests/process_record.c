@@ -1,3 +1,5 @@
+/* Routes the requests to the cluster record. The metadata group hands them to its controller, and a
+ * broker group forwards operators' requests to the metadata group. */
 #include "broker/core/replication/record_link.h"
 #include "broker/core/replication/relay.h"
 #include "broker/features/record/record.h"
@@ -73,7 +75,8 @@ static void on_response(void *context, const struct command *response)
     free(passed);
 }
 
-/* The item as this group has it, or its deletion. */
+/* Appends the topic or consumer group that a RAFTMQ_CLUSTER_SPREAD names, as this broker group has
+ * it, or else its deletion. */
 static enum status put_spread_item(const struct broker *broker, struct request *request,
                                    struct buf *out)
 {
@@ -85,7 +88,8 @@ static enum status put_spread_item(const struct broker *broker, struct request *
     bool topic = slice_equals_text(kind, "topic") || slice_equals_text(kind, "new-topic");
     bool group = slice_equals_text(kind, "group") || slice_equals_text(kind, "group-settings");
     bool level_4 = broker->cluster->record_level >= FEATURE_LEVEL_4;
-    if (slice_equals_text(kind, "new-topic") && !level_4) { // It would replace a pending deletion.
+    // Below feature level 4, the new topic would replace a pending deletion of the same name.
+    if (slice_equals_text(kind, "new-topic") && !level_4) {
         return request_fail(request, STATUS_NOT_SUPPORTED, "this needs feature level 4");
     }
     if (command_bool(request->command, "delete", &deletes) != STATUS_OK ||
@@ -104,13 +108,15 @@ static enum status put_spread_item(const struct broker *broker, struct request *
     if (!deletes) {
         machine_item_value(broker->machine, item, &value);
     }
-    // The operator's word is of now, however old the item is.
+    // Stamp the item with the current time, so that the operator's command wins however old the
+    // item is.
     sync_put_item(out, broker_now_ms(broker), item_key_slice(&key), buf_slice(&value));
     buf_close(&value);
     return STATUS_OK;
 }
 
-/* Only these go on: the rest is the client's signature, or would speak for a node. */
+/* Copies the fields that may be forwarded to the record. The others are the client's signature, or
+ * would let a client speak for a node. Returns false if the fields are too large. */
 static bool copy_fields(const struct command *from, struct command *to)
 {
     static const char *const names[] = {

@@ -32,7 +32,7 @@ static const struct state_rule states[] = {
     [SYNC_APPLYING] = {"applying", STATE_BIT(SYNC_IDLE)},
 };
 
-/* Sequence numbers, by class, up to which this group's items are reported. */
+/* For each item class, the sequence number up to which this group's items are reported. */
 struct cursors {
     uint64_t of[ITEMS_SHARED + 1];
 };
@@ -40,8 +40,8 @@ struct cursors {
 struct record_sync {
     struct broker *broker;
     enum sync_state state;
-    uint64_t due_ms;   /* Monotonic: the next request, */
-    uint64_t retry_ms; /* and the earliest one. */
+    uint64_t due_ms;   /* The monotonic time at which the next report is due. */
+    uint64_t retry_ms; /* After a failure, the monotonic time before which no report is sent. */
     uint64_t complained_ms;
     uint64_t round;
 
@@ -50,18 +50,21 @@ struct record_sync {
     uint64_t taken;
     uint64_t rejected;
 
-    /* Of the request that is under way. */
+    /* How far the request under way reports the group's items. */
     struct cursors sent;
     struct sync_response response;
     size_t unapplied;
     uint64_t refusals;
-    bool lost; /* An item's outcome is unknown, so the record must send it again. */
+    /* An item from the record may not have been applied, so the record must send it again. */
+    bool lost;
 
-    struct remains_scan *scan; /* NULL unless the group rejects sends. */
+    /* Counts the messages left in a group that is being retired. NULL unless the group rejects
+     * sends. */
+    struct remains_scan *scan;
     bool scanning;
-    uint64_t scan_ms;        /* Monotonic: the next one begins. */
-    uint64_t scan_revision;  /* Of the topology when the running one began, */
-    uint64_t found_revision; /* and the last whole one. */
+    uint64_t scan_ms; /* The monotonic time at which the next scan for remaining messages begins. */
+    uint64_t scan_revision;  /* The topology's revision when the running scan began. */
+    uint64_t found_revision; /* The topology's revision when the last complete scan began. */
     struct remains found;
 };
 
@@ -129,7 +132,8 @@ void report_describe(const struct broker *broker, struct group_report *report)
     };
 }
 
-/* A recheck puts an old half message at the end of its list, so the head is not enough. */
+/* Returns the store time of the oldest undecided half message, or 0. It walks the lists, because a
+ * recheck puts an old half message at the end of its list. */
 static uint64_t oldest_open_ms(const struct machine *machine)
 {
     uint64_t oldest = 0;
@@ -154,7 +158,8 @@ static void describe_remains(const struct record_sync *sync, struct group_report
         asked |= topology->groups[i].state == GROUP_DRAINING ||
                  topology->groups[i].state == GROUP_UNLISTED;
     }
-    // Unasked, it claims the worst: its topology may be behind.
+    // If no group is being retired, skip the search and report the oldest possible time. That
+    // blocks a retirement that this node's topology does not show yet.
     report->oldest_open_ms = asked ? oldest_open_ms(sync->broker->machine) : 1;
     report->scanned_revision = sync->found_revision;
     report->unread = found->unread + found->unacknowledged + found->retries + found->arrived;
@@ -162,7 +167,8 @@ static void describe_remains(const struct record_sync *sync, struct group_report
     report->delayed = found->delayed;
     report->undecided = found->pending + found->expired + found->claims;
     report->dead_letters = found->dead_letters;
-    // Once it has left the routes, they stop pulling, so only a draining group can tell.
+    // Only a draining group can tell whether its consumers have finished, because they stop pulling
+    // once it has left the routes.
     report->readers_behind =
         sync->broker->group_state == GROUP_DRAINING && !sync->broker->readers_finished;
 }
@@ -194,7 +200,8 @@ static void scan_remains(struct record_sync *sync)
     }
 }
 
-/* Users go first: a revocation should not wait behind topics. False if some did not fit. */
+/* Appends the items that have changed since the last report. Shared items go first, so that a
+ * revoked user does not wait behind topics. Returns false if some did not fit. */
 static bool put_changes(struct record_sync *sync, struct buf *out, struct buf *first_use)
 {
     const struct machine *machine = sync->broker->machine;
@@ -361,7 +368,9 @@ static void ask(struct record_sync *sync)
     struct item_key published = item_key(ITEM_PUBLISHED, (struct slice){0});
     report.guards = machine_item_find(broker->machine, item_key_slice(&published)) != NULL;
     report.standby = standing_follows_log(mirror_standing(broker->machine));
-    report.unread += report.standby; // Retiring it would delete the copy.
+    // A group on a standby site never counts as empty, because retiring it would delete its copy of
+    // the source.
+    report.unread += report.standby;
     report.level = machine_feature_level(broker->machine);
     report.session = sync->session;
     report.round = ++sync->round;
@@ -403,7 +412,8 @@ void record_sync_turn(struct record_sync *sync)
         now >= sync->due_ms ||
         machine_item_next(broker->machine, ITEMS_OWN, sync->reported.of[ITEMS_OWN]) != NULL ||
         machine_item_next(broker->machine, ITEMS_SHARED, sync->reported.of[ITEMS_SHARED]) != NULL;
-    // A deposed leader would report an old membership.
+    // Report only after recently hearing from a majority, because a deposed leader would report an
+    // old membership.
     if (due && now >= sync->retry_ms && broker->ports->quorum_fresh(broker->ports->context)) {
         ask(sync);
     }

@@ -1,5 +1,6 @@
-/* A group's side of the cluster record. Its leader reports the membership and the items that
- * changed, takes the record's items into its own log, and carries out the steps of a move.
+/* A broker group's side of the exchange with the cluster record. The group's leader reports the
+ * membership and the items that changed, copies the record's items into its own log, and carries
+ * out the steps of a move.
  *
  * One request is under way at a time. Nothing here delays a client while the metadata group is
  * down. Loop thread only. */
@@ -11,16 +12,18 @@
 struct broker;
 struct record_sync;
 
-/* Borrows the broker. Free it after the broker's requests and proposals have ended. */
+/* The result borrows the broker. Free it after the broker's requests and proposals have ended. */
 struct record_sync *record_sync_new(struct broker *broker);
 void record_sync_free(struct record_sync *sync);
 void record_sync_tick(struct record_sync *sync);
-/* At the end of a turn: reports a change without waiting for the tick. */
+/* Call at the end of a loop iteration. Sends a report if one is due or an item has changed. */
 void record_sync_turn(struct record_sync *sync);
 
-/* Fills in what a leader knows of its group, but nothing about items or remains. */
+/* Fills in a leader's report on its group's membership and log. It leaves the fields about items
+ * and unconsumed messages zero. */
 void report_describe(const struct broker *broker, struct group_report *report);
-/* A leader's attempt; a failure shows in its next report, and the order is then repeated. */
+/* Makes the leader attempt the membership change or handover that the controller has ordered. A
+ * failure shows in the next report, and the controller then repeats the order. */
 void report_obey(struct broker *broker, enum member_order order, uint64_t member);
 
 #endif

@@ -1,9 +1,10 @@
-/* Lists the broker groups that should be running. A nameserver forgets a group of which no replica
- * is up, so tools ask the other groups. */
+/* Lists the broker groups that should be running. A nameserver forgets a group whose replicas are
+ * all down, so tools ask the other groups for this list. */
 #include "broker/core/broker.h"
 #include "broker/features/record/record.h"
 
-/* The record keeps a group that an operator has taken out of `groups`. */
+/* Whether an operator has removed a configured group from the setting `groups`. The topology still
+ * lists such a group. */
 static bool is_unconfigured(const struct settings *settings, const struct topology_group *group)
 {
     bool gone = node_set_count(&group->placed) == 0 && settings->listed_count > 0;

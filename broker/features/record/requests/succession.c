@@ -7,7 +7,8 @@ struct lineage report_lineage(const struct group_report *report)
     return (struct lineage){report->lineage_id, epoch_of(report->term), report->change};
 }
 
-/* A leader has every committed change of membership, and gets to lead through the members. */
+/* Whether the report comes from replicas that were started from old disk images. The real group's
+ * leader has every committed membership change, and is or leads a recorded replica. */
 static bool leads_old_images(const struct topology *topology, const struct topology_group *group,
                              const struct group_report *report)
 {
@@ -18,7 +19,8 @@ static bool leads_old_images(const struct topology *topology, const struct topol
     if (report->change < group->lineage.change) {
         return node_set_count(&report->voters) == 1 || !node_set_equals(&members, &group->replicas);
     }
-    // Images that change their own membership get a higher index by having more messages.
+    // The membership index alone is not enough: old images that change their own membership can
+    // reach a higher index just by storing more messages.
     bool departed = node_set_has(&group->left, report->leader) ||
                     node_set_has(&group->freed, report->leader) ||
                     topology_departure(topology, group->number, report->leader) != NULL;
@@ -35,7 +37,8 @@ enum succession succession_of(const struct topology *topology, const struct topo
 {
     struct lineage known = group->lineage;
     struct lineage reported = report_lineage(report);
-    // A leader has applied the whole log, so one without an id is not of a lineage that has one.
+    // A leader has applied its whole log, so a report without an id cannot come from a lineage that
+    // has one.
     bool related = known.id == 0 || known.id == reported.id;
     if (related && reported.epoch == known.epoch && !leads_old_images(topology, group, report)) {
         return SUCCESSION_SAME;
@@ -59,7 +62,8 @@ bool succession_spares(const struct topology *topology, const struct sightings *
     if (sighting == NULL) {
         return false;
     }
-    // Only a leader that has just heard from a majority reports.
+    // A recent report proves a majority, because a leader reports only after it has just heard from
+    // one.
     struct node_set members = report_members(&sighting->report);
     return succession_of(topology, group, &sighting->report) == SUCCESSION_SAME &&
            !node_set_has(&members, node);
@@ -73,7 +77,8 @@ static bool knows_better(const struct topology_group *former, const struct topol
            (a.epoch > b.epoch || (a.epoch == b.epoch && a.change > b.change));
 }
 
-/* A report tells the record a group's members, but not that an operation has placed them. */
+/* Copies from `former` which of the group's replicas an operation has placed, because a group's
+ * report does not tell that. Returns true if this added any. */
 static bool merge_placed(struct topology_group *group, const struct topology_group *former)
 {
     bool merged = false;

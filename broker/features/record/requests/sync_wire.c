@@ -59,7 +59,7 @@ enum status sync_take_item(struct slice *body, struct operation_item *item)
 
 bool sync_items_valid(struct slice body)
 {
-    // The record puts a few bytes before a key or value.
+    // Leave space for the few bytes that the record puts before a key or value.
     enum { HEADROOM = 8 };
     struct operation_item item;
     enum status status;

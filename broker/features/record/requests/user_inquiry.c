@@ -25,10 +25,13 @@ struct merged_user {
 struct user_inquiry {
     struct list link;
     struct reply_to to;
-    struct command *command; /* NULL once it was dispatched. */
+    /* A copy of the waiting request. NULL once it has been dispatched or rejected. */
+    struct command *command;
     struct name name;
     struct merged_user user;
-    size_t asking; /* The last response frees an inquiry that has ended. */
+    /* The number of peers yet to respond. If the request is already dispatched, the last response
+     * frees the inquiry. */
+    size_t asking;
     uint64_t until_ms;
 };
 
@@ -119,7 +122,8 @@ static void ask(struct broker *broker, struct user_inquiry *inquiry, int32_t num
     broker->ports->ask_peer(broker->ports->context, host, &request.command, on_response, inquiry);
 }
 
-/* Of the other broker groups, one replica on each node: nodes fail, and not groups. */
+/* Asks the group's other members, all metadata replicas, and one other broker group's replica on
+ * each node. One per node is enough, because failures hit whole nodes. */
 static void ask_all(struct broker *broker, struct user_inquiry *inquiry)
 {
     struct node_set asked = {0};
@@ -162,7 +166,8 @@ bool user_inquiry_begin(struct broker *broker, const struct request *request, bo
     return true;
 }
 
-/* The replica's own copy is read last, because it may have caught up meanwhile. */
+/* Dispatches the request again, with the merged copy of its user. The replica's own copy is merged
+ * in last, because the replica may have caught up meanwhile. */
 static void decide(struct broker *broker, struct user_inquiry *inquiry, struct channel *channel)
 {
     struct slice name = name_slice(&inquiry->name);
@@ -188,7 +193,9 @@ void user_inquiries_turn(struct broker *broker)
         struct channel *channel = channels_find(&broker->channels, inquiry->to.channel_id);
         if (!broker->stopping && inquiry->asking > 0 &&
             clock_monotonic_ms(broker->ports->clock) < inquiry->until_ms) {
-            return; // A drain and its end keep their order.
+            // Stop at the first request that still waits, so that requests such as a drain and its
+            // cancellation keep their order.
+            return;
         }
         list_remove(at);
         if (broker->stopping) {

@@ -1,16 +1,18 @@
-/* A replica that is behind or has no leader may have missed a change of a user, and must still let
+/* A replica that is behind or has no leader may have missed a change of a user, but must still let
  * operators repair it. So it asks the other members, the record and other broker groups for their
- * copies of that user (RAFTMQ_NEWS), and judges the request by the merged copy. If none responds in
- * time, its own copy decides. Loop thread only. */
+ * copies of a request's user (RAFTMQ_NEWS), and authorizes the request by the merged copy. If none
+ * responds in time, its own copy decides. Loop thread only. */
 #ifndef BROKER_FEATURES_RECORD_REQUESTS_USER_INQUIRY_H
 #define BROKER_FEATURES_RECORD_REQUESTS_USER_INQUIRY_H
 
 #include "broker/core/channel/request.h"
 
-/* Also when the broker stops, to reject what waits. */
+/* Dispatches the waiting requests whose user lookups have finished or timed out. Call it also when
+ * the broker stops, to reject them. */
 void user_inquiries_turn(struct broker *broker);
 
-/* Appends the user's item as this broker group or the record has it; nothing if there is none. */
+/* Appends the user's item as this broker group or the record has it. Appends nothing if there is no
+ * such item. */
 void user_inquiry_respond(const struct broker *broker, struct slice user, struct buf *out);
 
 #endif

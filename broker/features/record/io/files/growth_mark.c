@@ -54,7 +54,9 @@ static void find_places(const struct settings *settings, struct places *places)
     }
 }
 
-/* With other nodes in its file, it learns from them about all but a group that has grown. */
+/* Whether the node needs a growth mark. A node whose configuration lists other nodes can learn the
+ * topology from them, so it needs a mark only if one of its single-member groups has gained
+ * members. */
 static bool has_grown(const struct settings *settings, const struct topology *topology)
 {
     bool grown = (settings->node_count == 1 || settings->listed_count == 0) &&
@@ -80,7 +82,8 @@ bool growth_mark_store(const struct settings *settings, const struct topology *t
     }
     for (size_t i = 0; i < places.count; i++) {
         struct buf old = {0};
-        // A cluster that has shrunk to this node empties its marks.
+        // If the cluster has shrunk back to this node, existing marks are overwritten with empty
+        // files.
         if (needed ||
             (file_read(places.paths[i], TOPOLOGY_TEXT_MAX, &old) == STATUS_OK && old.size > 0)) {
             stored |= file_replace(places.paths[i], buf_slice(&text)) == STATUS_OK;

@@ -6,7 +6,7 @@
 
 #define TOPOLOGY_FILE "topology.json"
 
-/* Durable and atomic. Errors: as file_replace(). */
+/* Replaces the stored topology durably and atomically. Errors: those of file_replace(). */
 WARN_UNUSED enum status topology_file_store(const struct settings *settings,
                                             const struct topology *topology);
 
