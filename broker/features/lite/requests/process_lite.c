@@ -168,21 +168,29 @@ static enum status propose_seeks(struct broker *broker, const struct sync *sync)
     struct lite_place place = {.topic = sync->operation.topic};
     struct slice rest = sync->operation.names;
     enum status status = STATUS_OK;
+    // Continue after a cache miss, so that one load from the store fetches the rows of all names.
     for (size_t i = 0; next_name(&rest, &place.name); i++) {
         enum status one = find_start(broker, sync, place, &offsets[i]);
         status = status == STATUS_OK ? one : status;
     }
+    if (status != STATUS_OK) {
+        return status;
+    }
     rest = sync->operation.names;
-    for (size_t i = 0; status == STATUS_OK && next_name(&rest, &place.name); i++) {
+    for (size_t i = 0; next_name(&rest, &place.name); i++) {
+        if (offsets[i] < 0) {
+            continue;
+        }
         const struct operation_lite seek = {.topic = place.topic,
                                             .names = place.name,
                                             .group = sync->operation.group,
                                             .offset = offsets[i]};
-        status =
-            offsets[i] < 0 ? STATUS_OK : lite_propose(broker, OPERATION_LITE_SEEK, &seek, NULL);
-        status = status == STATUS_PENDING ? STATUS_OK : status;
+        status = lite_propose(broker, OPERATION_LITE_SEEK, &seek, NULL);
+        if (status != STATUS_PENDING) {
+            return status;
+        }
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* Whether a client's full list of subscriptions matches the state, and so needs no log entry. Most
@@ -264,7 +272,10 @@ enum status process_lite_sync(struct broker *broker, struct request *request)
 {
     struct sync sync = {0};
     enum status status = lite_read_client(broker, request, &sync.operation);
-    status = status == STATUS_OK ? read_sync(broker, request, &sync) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = read_sync(broker, request, &sync);
     if (status != STATUS_OK || changes_nothing(broker, &sync)) {
         return status;
     }
@@ -278,9 +289,11 @@ enum status process_lite_sync(struct broker *broker, struct request *request)
     }
     if (sync.operation.action == LITE_SYNC_ADD || sync.operation.action == LITE_SYNC_REMOVE) {
         status = propose_seeks(broker, &sync);
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
-    return status == STATUS_OK ? lite_propose(broker, OPERATION_LITE_SYNC, &sync.operation, &waiter)
-                               : status;
+    return lite_propose(broker, OPERATION_LITE_SYNC, &sync.operation, &waiter);
 }
 
 /* --- Deliveries --------------------------------------------------------------------------- */

@@ -426,8 +426,11 @@ static void on_popped(struct broker *broker, const struct waiter *waiter,
     (void)operation;
     lane_leave(broker, taking->parts[waiter->number].lane);
     taking->parts[waiter->number].granted = result->status == STATUS_OK;
-    taking->pop_ms = result->status == STATUS_OK ? result->pop_ms : taking->pop_ms;
-    taking->failure = result->status == STATUS_OK ? taking->failure : result->status;
+    if (result->status == STATUS_OK) {
+        taking->pop_ms = result->pop_ms;
+    } else {
+        taking->failure = result->status;
+    }
     if (--taking->undecided > 0) {
         return;
     }

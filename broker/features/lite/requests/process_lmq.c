@@ -597,7 +597,9 @@ static enum status find_offset(struct broker *broker, struct request *request,
     enum status status =
         read_bounds(broker, place, time_ms > 0 ? (uint64_t)time_ms + upper : 0, &first, &end);
     int64_t lowest = 0;
-    status = status == STATUS_OK && upper ? read_bounds(broker, place, 0, &lowest, &end) : status;
+    if (status == STATUS_OK && upper) {
+        status = read_bounds(broker, place, 0, &lowest, &end);
+    }
     struct position told = {
         .channel = request->channel,
         .offset = command->code == REQUEST_GET_MAX_OFFSET ? end : first - (upper && first > lowest),

@@ -134,7 +134,10 @@ static enum status reset(struct broker *broker, struct request *request,
     struct operation_lite seek = {
         .action = LITE_SEEK_RESET, .topic = subject->place.topic, .names = subject->place.name};
     enum status status = lmq_read_group(request, "group", &seek.group);
-    status = status == STATUS_OK ? find_target(broker, request, subject, &seek.offset) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = find_target(broker, request, subject, &seek.offset);
     if (status != STATUS_OK) {
         return status;
     }

@@ -594,6 +594,15 @@ static enum status load_topology(struct steward *steward, bool unused)
     return status;
 }
 
+static enum status boot(struct steward *steward)
+{
+    enum status status = group_tls_open(&steward->tls, steward->settings, &steward->log);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return node_replicas_boot(steward->replicas, now_ms());
+}
+
 enum status steward_start(const struct steward_options *options, struct steward **out)
 {
     const struct settings *settings = options->settings;
@@ -628,8 +637,9 @@ enum status steward_start(const struct steward_options *options, struct steward 
                  "%s/" TOPOLOGY_FILE " to run only the configured groups",
                  settings->store_path.text);
     }
-    status = status == STATUS_OK ? group_tls_open(&steward->tls, settings, &steward->log) : status;
-    status = status == STATUS_OK ? node_replicas_boot(steward->replicas, now_ms()) : status;
+    if (status == STATUS_OK) {
+        status = boot(steward);
+    }
     if (status != STATUS_OK) {
         steward_stop(steward);
         return status;

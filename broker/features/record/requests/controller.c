@@ -6,6 +6,7 @@
 #include "broker/features/record/requests/record_sync.h"
 #include "broker/features/record/requests/succession.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/scoped.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -166,27 +167,29 @@ enum status controller_propose(struct controller *controller, const struct topol
 {
     struct proposer *proposer = &controller->broker->proposer;
     struct item_key key = item_key(ITEM_TOPOLOGY, (struct slice){0});
-    struct buf text = {0};
+    SCOPED(buf_close) struct buf text = {0};
     struct buf *entry = NULL;
     if (controller->proposing) {
         return STATUS_BUSY;
     }
     topology_encode(topology, &text);
-    bool fits = text.size <= ITEM_VALUE_MAX && text.size <= ENTRY_SIZE_MAX - ITEM_KEY_MAX;
-    enum status status = fits ? proposer_begin(proposer, 32 + text.size, &entry) : STATUS_LIMIT;
-    if (status == STATUS_OK) {
-        struct proposal *proposal = mem_alloc(sizeof *proposal);
-        *proposal = (struct proposal){.controller = controller, .awaited = to != NULL};
-        buf_put_slice(&proposal->body, body);
-        controller->proposing = true;
-        entry_put_item(entry, &(struct operation_item){ITEM_SWAP, controller->sequence,
-                                                       item_key_slice(&key), buf_slice(&text)});
-        proposer_add(proposer, &(struct waiter){.done = on_proposed,
-                                                .to = to == NULL ? (struct reply_to){0} : *to,
-                                                .context = proposal});
+    if (text.size > ITEM_VALUE_MAX || text.size > ENTRY_SIZE_MAX - ITEM_KEY_MAX) {
+        return STATUS_LIMIT;
     }
-    buf_close(&text);
-    return status;
+    enum status status = proposer_begin(proposer, 32 + text.size, &entry);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    struct proposal *proposal = mem_alloc(sizeof *proposal);
+    *proposal = (struct proposal){.controller = controller, .awaited = to != NULL};
+    buf_put_slice(&proposal->body, body);
+    controller->proposing = true;
+    entry_put_item(entry, &(struct operation_item){ITEM_SWAP, controller->sequence,
+                                                   item_key_slice(&key), buf_slice(&text)});
+    proposer_add(proposer, &(struct waiter){.done = on_proposed,
+                                            .to = to == NULL ? (struct reply_to){0} : *to,
+                                            .context = proposal});
+    return STATUS_OK;
 }
 
 static void on_written(struct broker *broker, const struct waiter *waiter,

@@ -4,6 +4,7 @@
 #include "broker/features/record/requests/record_keys.h"
 #include "broker/features/record/requests/sync_wire.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/scoped.h"
 
 void item_offer(const struct machine *machine, const struct item *item, uint64_t level,
                 struct buf *out)
@@ -69,18 +70,18 @@ enum status item_take(struct broker *broker, const struct operation_item *offere
         put.value = slice_text(kind == ITEM_TOPIC ? DELETION_WHOLE : DELETION_KEEPS_OFFSETS);
     }
     const struct item *item = machine_item_find(broker->machine, put.key);
-    struct buf held = {0};
-    enum status status = STATUS_STALE;
+    SCOPED(buf_close) struct buf held = {0};
     if (item != NULL) {
         machine_item_value(broker->machine, item, &held);
     }
-    if (item == NULL || item->stamp != put.stamp || !slice_equals(buf_slice(&held), put.value)) {
-        if (level_4 && kind == ITEM_USER) {
-            status = take_user(broker, &put, item, buf_slice(&held), waiter);
-        } else if (item == NULL || item->stamp <= put.stamp) {
-            status = item_propose(broker, &put, waiter);
-        }
+    if (item != NULL && item->stamp == put.stamp && slice_equals(buf_slice(&held), put.value)) {
+        return STATUS_STALE;
     }
-    buf_close(&held);
-    return status;
+    if (level_4 && kind == ITEM_USER) {
+        return take_user(broker, &put, item, buf_slice(&held), waiter);
+    }
+    if (item != NULL && item->stamp > put.stamp) {
+        return STATUS_STALE;
+    }
+    return item_propose(broker, &put, waiter);
 }

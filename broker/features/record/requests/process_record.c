@@ -12,6 +12,7 @@
 
 #include "broker/core/channel/request_table.h"
 #include "broker/features/record/requests/cluster_service.h"
+#include "common/base/scoped.h"
 #include <stdlib.h>
 
 enum { PASSED_ON_MAX = 64, PASSED_FIELD_MAX = 64 * 1024 };
@@ -25,11 +26,14 @@ static enum status serve(struct broker *broker, struct request *request)
         return relay_request(broker->relay, request, RELAY_REQUEST);
     }
     enum status status = controller_refresh(controller);
-    if (status == STATUS_OK && request->command->code == REQUEST_RAFTMQ_NODE_REPORT) {
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (request->command->code == REQUEST_RAFTMQ_NODE_REPORT) {
         return controller_node_report(controller, request);
     }
-    if (status != STATUS_OK || controller->topology == NULL) {
-        return status == STATUS_OK ? STATUS_NO_LEADER : status;
+    if (controller->topology == NULL) {
+        return STATUS_NO_LEADER;
     }
     switch (request->command->code) {
     case REQUEST_RAFTMQ_CLUSTER_STATUS:
@@ -138,7 +142,7 @@ static enum status pass_on(struct broker *broker, struct request *request)
 {
     int32_t code = request->command->code;
     struct command copy;
-    struct buf body = {0};
+    SCOPED(buf_close) struct buf body = {0};
     if (code != REQUEST_RAFTMQ_CLUSTER_STATUS && code != REQUEST_RAFTMQ_CLUSTER_CHANGE &&
         code != REQUEST_RAFTMQ_CLUSTER_SPREAD) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
@@ -152,19 +156,21 @@ static enum status pass_on(struct broker *broker, struct request *request)
         return STATUS_OVERLOADED;
     }
     command_init_request(&copy, code, 0);
-    enum status status = copy_fields(request->command, &copy) ? STATUS_OK : STATUS_INVALID_ARGUMENT;
-    if (status == STATUS_OK && code == REQUEST_RAFTMQ_CLUSTER_SPREAD) {
-        status = put_spread_item(broker, request, &body);
+    if (!copy_fields(request->command, &copy)) {
+        return STATUS_INVALID_ARGUMENT;
     }
-    if (status == STATUS_OK) {
-        struct passed *passed = mem_alloc(sizeof *passed);
-        *passed = (struct passed){broker, request->to};
-        copy.body = buf_slice(&body);
-        broker->cluster->record_requests++;
-        record_ask(broker, &copy, on_response, passed);
+    if (code == REQUEST_RAFTMQ_CLUSTER_SPREAD) {
+        enum status status = put_spread_item(broker, request, &body);
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
-    buf_close(&body);
-    return status == STATUS_OK ? STATUS_PENDING : status;
+    struct passed *passed = mem_alloc(sizeof *passed);
+    *passed = (struct passed){broker, request->to};
+    copy.body = buf_slice(&body);
+    broker->cluster->record_requests++;
+    record_ask(broker, &copy, on_response, passed);
+    return STATUS_PENDING;
 }
 
 enum status process_record(struct broker *broker, struct request *request)
