@@ -301,6 +301,7 @@ static enum status queue_sweep(struct machine *machine, const struct operation_l
     }
     file_by_time(machine, place, &queue, 0);
     file_by_position(machine, place, &queue, NULL);
+    ASSERT(queue.first == queue.next && may_go);
     struct key key = lite_key_queue(place);
     paged_delete(machine, key_slice(&key));
     lite_space_count(machine, place.topic, -1, 0);

@@ -312,6 +312,8 @@ static void on_reported(void *context, const struct command *response)
     if (current) {
         struct slice keep = {0};
         command_find(response, "keep", &keep);
+        // This permits deletions, which only a topology that is on disk may cause.
+        ASSERT(stored(steward) != NULL);
         node_replicas_confirm(steward->replicas, keep, now_ms());
     }
 }

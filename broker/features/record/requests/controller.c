@@ -169,6 +169,9 @@ enum status controller_propose(struct controller *controller, const struct topol
     struct item_key key = item_key(ITEM_TOPOLOGY, (struct slice){0});
     SCOPED(buf_close) struct buf text = {0};
     struct buf *entry = NULL;
+    // Nodes reject a topology of another record or of an earlier revision.
+    ASSERT(controller->topology == NULL || (topology->id == controller->topology->id &&
+                                            topology->revision > controller->topology->revision));
     if (controller->proposing) {
         return STATUS_BUSY;
     }

@@ -111,6 +111,8 @@ static void begin(struct broker *broker, const struct item *order, struct slice 
     if (unaware != NULL && unaware->stamp < deletion->before_ms) {
         deletion->before_ms = unaware->stamp;
     }
+    // Messages from after the order must survive, even if this group's clock is slow.
+    ASSERT(broker->cluster->deletions.clock_known && deletion->before_ms <= order->stamp);
     broker->cluster->deletions.running++;
     if (subject.data[0] != ITEM_TOPIC || mirrors) {
         on_purged(broker, deletion, STATUS_OK);

@@ -119,6 +119,8 @@ static void decommission(struct driving *driving, struct topology_operation *ope
         driver_wait(driving, operation->id, "%s",
                     reason[0] != '\0' ? reason : "the metadata group to move");
     } else if (driver_active_move(topology, METADATA_NUMBER) == NULL) {
+        ASSERT(placement_load(topology, id) == 0 &&
+               !node_set_has(&topology->groups[0].replicas, id));
         node->state = NODE_REMOVED;
         end(driving, operation);
     }
@@ -303,6 +305,7 @@ static void retire_group(struct driving *driving, struct topology_operation *ope
     } else if (group->state == GROUP_CLOSING || refilled) {
         take_step(driving, operation, group, GROUP_DRAINING);
     } else if (is_empty(driving, operation, sighting) && has_no_twins(driving, operation)) {
+        ASSERT(elapsed >= operation->grace_ms && (scanned || operation->force));
         set_state(driving, group, GROUP_RETIRED);
         end(driving, operation);
     }

@@ -80,9 +80,18 @@ enum member_order driver_order(const struct topology *topology, const struct top
 
 static enum outcome enter(struct moving *moving, enum move_phase phase)
 {
-    state_check(phases, moving->move->phase, phase);
-    moving->move->phase = phase;
-    moving->move->revision = moving->driving->revision;
+    struct topology_move *move = moving->move;
+    state_check(phases, move->phase, phase);
+    if (phase == MOVE_HANDING || phase == MOVE_REMOVING) {
+        const struct group_report *report = &moving->sighting->report;
+        // The source starts to leave only on a current report that shows its replacement.
+        ASSERT(move->phase == MOVE_WAITING || report->revision >= move->revision);
+        ASSERT(move->to == 0 ||
+               node_set_has(phase == MOVE_HANDING ? &report->voters : &report->well, move->to));
+        ASSERT(phase == MOVE_HANDING || report->leader != move->from);
+    }
+    move->phase = phase;
+    move->revision = moving->driving->revision;
     moving->driving->changed = true;
     return GOES_ON;
 }
@@ -149,6 +158,7 @@ static enum outcome start(struct moving *moving)
     }
     // Make the target delete any old data of the group first, because a former member may return
     // only with an empty directory.
+    ASSERT(!node_set_has(&members, move->to));
     node_set_put(&moving->group->left, move->to, true);
     return enter(moving, MOVE_CLEARING);
 }
@@ -218,6 +228,8 @@ static enum outcome release(struct moving *moving, unsigned id)
                     moving->group->name.text, id);
         return GOES_ON;
     }
+    // The node will delete its data, so the report that lacks it must not predate this phase.
+    ASSERT(report->revision >= moving->move->revision);
     node_set_put(&moving->group->replicas, id, false);
     node_set_put(&moving->group->placed, id, false);
     node_set_put(&moving->group->left, id, true);
