@@ -385,7 +385,7 @@ const struct queue *machine_queue_find(const struct machine *machine, struct sli
 
 /* Read index entries [offset, …) of a queue, at most `max`; *count is how many. May read the store;
  * the broker calls it only within a scope (store_access.h).
- * In history (runs/queue_history.h) it stops at the end of a run, and the entry may stand for a gap.
+ * In history (queue_history.h) it stops at the end of a run, and the entry may stand for a gap.
  * Errors: STATUS_IO, STATUS_CORRUPT, STATUS_BUSY, STATUS_HISTORY_*. */
 WARN_UNUSED enum status machine_queue_read(struct machine *machine, const struct queue *queue,
                                            int64_t offset, uint32_t max,
