@@ -1,4 +1,4 @@
-/* Our commands by the names that other tools give them. */
+/* Maps the commands of other tools to the equivalent raftmq commands. */
 #include "admin/cli_internal.h"
 
 #include <strings.h>
@@ -104,7 +104,7 @@ static const struct equivalent mqadmin[] = {
     {"wipeWritePerm", NULL, KEEP_MQADMIN},
 };
 
-/* Those of rpk and nats, and natural guesses. */
+/* Commands of rpk and nats, and natural guesses, each with the equivalent raftmq command. */
 static const char *const phrases[][2] = {
     {"health", "cluster status"},
     {"cluster health", "cluster status"},
@@ -144,7 +144,7 @@ static const char *const phrases[][2] = {
 const struct equivalent *mqadmin_equivalent(const char *name)
 {
     for (size_t i = 0; i < sizeof mqadmin / sizeof mqadmin[0]; i++) {
-        if (strcasecmp(mqadmin[i].theirs, name) == 0) { // As mqadmin compares.
+        if (strcasecmp(mqadmin[i].theirs, name) == 0) { // mqadmin ignores case too.
             return &mqadmin[i];
         }
     }

@@ -7,7 +7,7 @@
 /* A command may have several rows. */
 static const struct {
     const char *command;
-    const char *arguments; /* As typed in a shell. */
+    const char *arguments; /* The arguments as typed in a shell. */
 } examples[] = {
     {"dev", ""},
     {"doctor", "-n mq1,mq2,mq3"},

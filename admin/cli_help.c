@@ -88,7 +88,7 @@ void help_command(FILE *out, const struct cli_command *command)
 
 /* --- Suggestions -------------------------------------------------------------------------- */
 
-/* Words that other tools use for ours. */
+/* Words that other tools use, each with the word that raftmq uses. */
 static const char *const synonyms[][2] = {
     {"ls", "list"},         {"rm", "delete"},        {"remove", "delete"}, {"add", "create"},
     {"update", "create"},   {"show", "describe"},    {"get", "describe"},  {"info", "describe"},
@@ -96,7 +96,8 @@ static const char *const synonyms[][2] = {
     {"transaction", "txn"}, {"transactions", "txn"}, {"msg", "message"},   {"context", "profile"},
 };
 
-/* SIZE_MAX if the words are not alike. */
+/* Returns the edit distance between the words, with 1 for a synonym; SIZE_MAX if they are not
+ * alike. */
 static size_t typos(struct slice given, const char *known)
 {
     size_t distance = config_distance(given, slice_text(known));
@@ -117,7 +118,8 @@ static size_t typos_of_both(const char *noun, const char *verb, const struct cli
     return first == SIZE_MAX || second == SIZE_MAX ? SIZE_MAX : first + second;
 }
 
-/* The words may be exchanged, or the noun left out unless the first word is one (`known`). */
+/* Returns how far the typed words are from `command`; SIZE_MAX if they are not alike. The user may
+ * have swapped the words, or left out the noun unless the first word is a valid noun (`known`). */
 static size_t remoteness(const char *noun, const char *verb, bool known,
                          const struct cli_command *command)
 {

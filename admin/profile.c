@@ -31,7 +31,8 @@ const char *nameservers_of_environment(void)
     return own != NULL ? own : variable("NAMESRV_ADDR");
 }
 
-/* The variable from which credentials_find() takes them; NULL if there is none. */
+/* Returns the name of the environment variable from which credentials_find() takes credentials;
+ * NULL if none is set. */
 static const char *credentials_variable(void)
 {
     static const char *const names[] = {"RAFTMQ_ACCESS_KEY", "RAFTMQ_SECRET_KEY",
@@ -82,7 +83,7 @@ static enum cli_exit check_name(struct cli *cli, const char *name)
                           PROFILE_NAME_MAX);
 }
 
-/* NULL if none is chosen. */
+/* Returns the name of the current profile; NULL if none is chosen. */
 static const char *current_name(struct arena *arena)
 {
     struct buf text = {0};
@@ -106,7 +107,7 @@ static bool is_file(const struct cli_flag *flag)
     return flag->type == CLI_TEXT && strcmp(flag->argument, "FILE") == 0;
 }
 
-/* The flag's value as a file has it; NULL if it is not given. */
+/* Returns the flag's value as it is written in a profile file; NULL if the flag was not given. */
 static const char *value_of(const struct cli_flag *flag, const struct common_options *options,
                             struct arena *arena)
 {
@@ -125,7 +126,7 @@ static const char *value_of(const struct cli_flag *flag, const struct common_opt
     return keep(arena, &number);
 }
 
-/* Returns NULL, or what is wrong. */
+/* Stores one line of a profile file in *options. Returns NULL on success, or else an error text. */
 static const char *take_line(const struct config_line *line, struct common_options *options,
                              struct arena *arena)
 {
@@ -187,8 +188,9 @@ static void fill_in(struct common_options *to, const struct common_options *from
     }
 }
 
-/* A variable beats a profile's credentials. It does not beat the nameservers of a profile that was
- * named: a forgotten NAMESRV_ADDR would take the command to another cluster. */
+/* Credentials in the environment override a profile's. Nameservers in the environment do not
+ * override those of a named profile, because a forgotten NAMESRV_ADDR would send the command to
+ * another cluster. */
 static void weigh_environment(struct cli *cli, const struct common_options *given,
                               struct common_options *stored)
 {

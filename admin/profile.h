@@ -1,4 +1,4 @@
-/* Profiles: the options that reach a cluster, kept under a name in
+/* A profile is a named set of the options for connecting to a cluster. It is kept in
  * ~/.config/raftmq/profiles/NAME.conf, a properties file with the options' long names as keys. */
 #ifndef ADMIN_PROFILE_H
 #define ADMIN_PROFILE_H
@@ -6,7 +6,8 @@
 #include "admin/cli.h"
 #include "common/base/arena.h"
 
-/* The options of every command that contacts a cluster. NULL, 0, false: not given. */
+/* The options of every command that contacts a cluster. NULL, 0 or false means that an option was
+ * not given. */
 struct common_options {
     const char *nameservers;
     const char *output;
@@ -16,15 +17,17 @@ struct common_options {
     const char *profile;
 };
 
-/* Fills what *options lacks from the profile that --profile or $RAFTMQ_PROFILE names. Without
- * either, the current profile applies unless an option or a variable names nameservers. Credentials
- * in the environment beat a profile's. The texts are in `arena`. Errors: CLI_USAGE  reported. */
+/* Fills the options that were not given from the profile that --profile or $RAFTMQ_PROFILE names.
+ * Without either, the current profile applies unless an option or a variable names nameservers.
+ * Credentials in the environment override a profile's. The strings are allocated in `arena`.
+ * Errors: CLI_USAGE, already printed. */
 WARN_UNUSED enum cli_exit profile_apply(struct cli *cli, struct common_options *options,
                                         struct arena *arena);
 
 /* The nameservers that the environment names; NULL if it names none. */
 const char *nameservers_of_environment(void);
-/* The list with semicolons, and with port 9876 for each address that has none. */
+/* Returns the list separated by semicolons, and with port 9876 added to each address that has no
+ * port. */
 const char *nameservers_with_ports(const char *list, struct arena *arena);
 
 #endif

@@ -4,7 +4,8 @@
 #include "admin/agent/groups.h"
 #include "admin/agent/session.h"
 
-enum { PARTING_MS = 100 }; /* For the pulls that consumers are about to send. */
+/* How long a stopping agent stays open to reject the pulls that consumers are about to send. */
+enum { PARTING_MS = 100 };
 
 static void on_tick(uv_timer_t *timer)
 {

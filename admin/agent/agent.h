@@ -1,7 +1,8 @@
-/* The agent stands beside an application as its nameserver and its brokers. It follows each broker
- * group's master, and repeats what a lost one has not answered (decision 0101).
+/* Stock clients are slow to notice a failover, and lose the requests that were under way. The agent
+ * runs beside an application and acts as its nameserver and its brokers. It follows each broker
+ * group's master, and repeats the requests that a lost master has not answered (decision 0101).
  *
- * Loop thread only, but for agent.stats. */
+ * Loop thread only, except for agent.stats. */
 #ifndef ADMIN_AGENT_AGENT_H
 #define ADMIN_AGENT_AGENT_H
 
@@ -13,9 +14,13 @@
 enum {
     AGENT_SERVERS_MAX = 16,
     AGENT_CONNECTIONS_MAX = 4096,
-    AGENT_HELD_MAX = 64 * 1024 * 1024, /* Bytes of what it may have to repeat or deliver. */
+    /* The most memory, in bytes, for requests and responses that the agent may have to repeat or
+     * deliver. */
+    AGENT_HELD_MAX = 64 * 1024 * 1024,
     AGENT_TICK_MS = 20,
-    AGENT_HOLD_DEFAULT_MS = 2500, /* A stock producer then has time to try another broker group. */
+    /* The default wait for a master. It leaves a stock producer time to try another broker
+     * group. */
+    AGENT_HOLD_DEFAULT_MS = 2500,
 };
 
 struct agent_servers {
@@ -23,9 +28,11 @@ struct agent_servers {
     struct host hosts[AGENT_SERVERS_MAX];
 };
 
-/* A connection to a server is encrypted if the application's is, or `always`. */
+/* The agent encrypts a connection to a server if the application's connection is encrypted, or if
+ * `always` is set. */
 struct agent_tls {
-    struct tls *accepted; /* Both are borrowed for life, and may be NULL. */
+    /* `accepted` and `dialed` are borrowed for the agent's lifetime, and may be NULL. */
+    struct tls *accepted;
     struct tls *dialed;
     bool always;
 };
@@ -34,13 +41,15 @@ struct agent_options {
     uv_loop_t *loop;
     const struct log *log;
     struct random random;
-    struct host listen; /* An address that the application can dial. */
+    /* The agent's nameserver address, which the application must be able to dial. */
+    struct host listen;
     struct agent_servers nameservers;
     struct agent_tls tls;
     uint64_t hold_ms; /* How long a request waits for a master. */
 };
 
-/* Name, and description. A name that ends in _total only grows. */
+/* The agent's metrics, each with a name and a description. A name that ends in _total is a
+ * counter. */
 // clang-format off
 #define AGENT_STATS(X)                                                                             \
     X(connections, "Connections of applications.")                                                 \
@@ -64,7 +73,9 @@ struct agent_stats {
 enum agent_state {
     AGENT_SERVING,
     AGENT_DRAINING,
-    AGENT_PARTING, /* It rejects pulls, whose consumers would otherwise wait for their timeout. */
+    /* The last step of a shutdown: the agent rejects pulls, so that consumers do not wait for their
+     * timeout. */
+    AGENT_PARTING,
     AGENT_CLOSED,
 };
 
@@ -72,9 +83,10 @@ struct agent {
     struct agent_options options;
     struct agent_stats stats;
     enum agent_state state;
-    size_t open_changes;   /* Sends and decisions under way. */
-    uint64_t parted_ms;    /* When it may close, if it is parting. */
-    uint64_t rejoining_ms; /* Until then, a consumer may be in a rebalance that rejoin.h began. */
+    size_t open_changes; /* The number of sends and transaction decisions under way. */
+    uint64_t parted_ms;  /* In AGENT_PARTING, the time from which the agent may close. */
+    /* Until this time, a consumer may be in a rebalance that rejoin_prompt() began. */
+    uint64_t rejoining_ms;
     struct conn_share share;
     uv_timer_t timer;
     struct agent_directory *directory;
@@ -82,12 +94,12 @@ struct agent {
     struct list sessions;
 };
 
-/* Errors: STATUS_IO  it cannot listen; nothing is open. */
+/* Errors: STATUS_IO if the agent cannot listen; nothing is left open. */
 WARN_UNUSED enum status agent_open(struct agent *agent, const struct agent_options *options);
-/* From the first call on, it passes no new send on. True when those under way have ended, and
- * consumers have been told. */
+/* Advances a graceful shutdown. From the first call on, the agent accepts no new sends. Returns
+ * true once the sends under way have ended and waiting pulls have been rejected. */
 bool agent_drain(struct agent *agent);
-/* Ends all that keeps the loop running. Free the agent once the loop has returned. */
+/* Closes everything that keeps the loop running. Free the agent once the loop has returned. */
 void agent_close(struct agent *agent);
 void agent_free(struct agent *agent);
 

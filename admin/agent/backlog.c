@@ -11,7 +11,9 @@
 #include <stdlib.h>
 
 enum {
-    RISKY_MAX = 4096, /* Well below the results that a broker group keeps for a sender. */
+    /* The most unanswered requests that are not freely repeatable. It is well below the number of
+     * results that a broker group keeps for a sender. */
+    RISKY_MAX = 4096,
     HELD_MAX = AGENT_HELD_MAX / 2,
     PRESSING_MAX = AGENT_HELD_MAX / 8,
     THROTTLED_CAREFUL_MS = 3000,
@@ -19,7 +21,8 @@ enum {
     PAUSE_MS = 30,
     CAREFUL_MS = 200,
     HOLD_MIN_MS = 200,
-    /* The application should time out rather than retry elsewhere what may have been stored. */
+    /* A request that may have taken effect waits this many times hold_ms. It is better that the
+     * application times out than that it retries the request elsewhere. */
     DOUBT_HOLDS = 4,
     OUTAGE_FORGOTTEN_MS = 5000,
     SCAN_MS = 200,
@@ -32,9 +35,9 @@ enum {
 
 struct pending {
     struct list in_waiting;
-    struct map_node by_opaque; /* Unless it waits. */
-    struct map_node by_lane;   /* If it has a lane and none is behind it. */
-    struct pending *ahead;     /* In its lane. */
+    struct map_node by_opaque; /* In backlog.sent, unless the request is waiting to be sent. */
+    struct map_node by_lane;   /* In backlog.lanes, if the request is the last of its lane. */
+    struct pending *ahead;     /* The previous request of the same lane; or NULL. */
     struct pending *behind;
     struct conduct conduct;
     uint64_t arrival;
@@ -43,15 +46,18 @@ struct pending {
     int32_t their_opaque;
     enum serialize_type form;
     bool oneway;
-    bool blocked;         /* Which list it waits in. */
-    bool replaced;        /* A repeat could undo a later request. */
-    bool in_doubt;        /* An attempt may have taken effect; */
-    uint64_t doubted_ms;  /* the first such left then. */
-    struct serial serial; /* The application's own, unless the ticket is open. */
+    bool blocked;  /* The request waits in backlog.blocked rather than in backlog.waiting. */
+    bool replaced; /* A later request supersedes this one, so a repeat could undo the later one. */
+    bool in_doubt; /* An earlier attempt may have taken effect. */
+    uint64_t doubted_ms; /* When the first attempt with an unknown outcome was sent. */
+    /* The agent's serial if `ticket` is open, and otherwise the one that the application
+     * supplied. */
+    struct serial serial;
     struct ticket ticket;
-    uint64_t since_ms;   /* From when it waits for a master. */
-    uint64_t sent_ms;    /* 0: never. */
-    uint64_t careful_ms; /* Until then, the next of its lane awaits its end. */
+    uint64_t since_ms; /* When the request began to wait for a master. */
+    uint64_t sent_ms;  /* When the request was last sent; 0 if it never was. */
+    /* Until this time, the next request of the lane is held back until this request has ended. */
+    uint64_t careful_ms;
     size_t size;
     uint8_t frame[];
 };
@@ -99,7 +105,7 @@ static void unblock(struct agent_backlog *backlog, struct pending *pending)
     }
 }
 
-/* So that a walk of the waiting requests sees them too. */
+/* Moves the blocked requests to the waiting list, so that a walk of that list sees them too. */
 static void unblock_all(struct agent_backlog *backlog)
 {
     while (!list_empty(&backlog->blocked)) {
@@ -222,14 +228,17 @@ static void give_up(struct agent_backlog *backlog, struct pending *pending)
     pending_free(backlog, pending);
 }
 
-/* Once a send has waited in vain, requests fail soon, and go elsewhere. */
+/* Returns when a waiting request is to fail. Once one send has timed out waiting for a master,
+ * later requests fail quickly, so that the application tries another broker group. */
 static uint64_t deadline_ms(const struct agent_backlog *backlog, const struct pending *pending)
 {
     uint64_t hold_ms = agent_of(backlog)->options.hold_ms;
     if (pending->in_doubt && pending->conduct.lane == 0) {
-        return pending->doubted_ms + DOUBT_HOLDS * hold_ms; // Its home may be down.
+        // Limit the wait: the broker group that is home to the request's key may be down.
+        return pending->doubted_ms + DOUBT_HOLDS * hold_ms;
     }
-    // Time in a line that moves is no time without a master.
+    // While earlier sends are being served, the time spent behind them does not count as time
+    // without a master.
     bool in_line = backlog->served_ms > pending->since_ms;
     uint64_t since_ms = in_line ? backlog->served_ms : pending->since_ms;
     if (backlog->master != NULL && now_of(backlog) - backlog->failed_ms > SLOW_MS) {
@@ -245,7 +254,8 @@ static uint64_t deadline_ms(const struct agent_backlog *backlog, const struct pe
 static void on_unknown_outcome(struct agent_backlog *backlog, struct pending *pending)
 {
     if (pending->code == REQUEST_POP_MESSAGE) {
-        // The consumer asks again at once. A repeat could outlast it, and pop for nobody.
+        // Report an empty pop; the consumer then pops again at once. A repeat could outlast the
+        // consumer, and take messages that nobody receives.
         struct command request;
         struct command nothing;
         decode(backlog, pending, &request);
@@ -292,7 +302,8 @@ static bool is_spread(const struct agent_backlog *backlog, const struct pending 
     return false;
 }
 
-/* When memory is short, each connection gets one request at a time. */
+/* When the agent's memory is short, each connection may have only one request under way, apart from
+ * long polls. */
 static bool has_room(const struct agent_backlog *backlog, size_t size)
 {
     uint64_t total = agent_of(backlog)->stats.held_bytes;
@@ -315,7 +326,8 @@ static void transmit(struct agent_backlog *backlog, struct pending *pending,
     }
     backlog->last_opaque = backlog->last_opaque % INT32_MAX + 1;
     request->opaque = pending->opaque = backlog->last_opaque;
-    request->flag &= ~COMMAND_FLAG_ONEWAY; // The agent must learn whether it has arrived.
+    // Ask for a response, so that the agent learns whether the request has arrived.
+    request->flag &= ~COMMAND_FLAG_ONEWAY;
     conn_send_command(backlog->master, request);
     agent_of(backlog)->stats.repeats_total += pending->sent_ms != 0;
     pending->sent_ms = now;
@@ -360,7 +372,8 @@ static void number(struct agent_backlog *backlog, struct pending *pending)
     pending->serial = ticket_serial(&pending->ticket, &backlog->group->numbering);
 }
 
-/* False if it has rejected the request. */
+/* Returns false if it has rejected the request, because the agent is stopping or holds too many
+ * polls. */
 static bool admit(struct agent_backlog *backlog, const struct command *request,
                   const struct conduct *conduct, size_t size)
 {
@@ -387,7 +400,8 @@ bool backlog_add(struct agent_backlog *backlog, const struct command *request, s
     struct command copy = *request;
     struct serial serial;
     size_t size = sizeof(struct pending) + frame.size;
-    // libraftmq has serials of its own, which also hold through a restart of the agent.
+    // Keep a serial that libraftmq has supplied, because it stays valid through a restart of the
+    // agent.
     (void)serial_parse(request->remark, &serial,
                        request->code == REQUEST_RAFTMQ_REPEAT ? &copy.code : &(int32_t){0});
     const struct conduct conduct = conduct_of_request(&copy);
@@ -439,23 +453,27 @@ static void on_final(struct agent_backlog *backlog, struct pending *pending,
                      const struct command *response)
 {
     if (!pending->conduct.polls) {
-        backlog->given_up = false; // A replica serves pulls without a leader.
+        // A poll does not end the outage, because a replica serves pulls even without a leader.
+        backlog->given_up = false;
     }
     if (response_status(response) == STATUS_THROTTLED) {
-        // The sends behind a rejected one would pay the quota, and then be out of order.
+        // Send this lane's requests one at a time for a while. Otherwise the sends behind a
+        // throttled one would use up quota, and then be rejected as out of order.
         be_careful(pending, now_of(backlog) + THROTTLED_CAREFUL_MS);
     }
     if (pending->conduct.sends) {
         backlog->served_ms = now_of(backlog);
     }
-    bool their_repeat = pending->serial.age_ms > 0; // The application knows of the doubt.
+    // The application repeated the request itself, so it knows that an attempt may have succeeded.
+    bool their_repeat = pending->serial.age_ms > 0;
     if (!pending->in_doubt || their_repeat || response->code == RESPONSE_SUCCESS) {
         finish(backlog, pending, response);
     } else if (response->code == RESPONSE_SYSTEM_BUSY) {
         backlog->pause_ms = now_of(backlog) + PAUSE_MS;
         put_back(backlog, pending);
     } else {
-        give_up(backlog, pending); // The rejection says nothing about the earlier attempt.
+        // The outcome stays unknown: this rejection says nothing about the earlier attempt.
+        give_up(backlog, pending);
     }
 }
 
@@ -480,7 +498,8 @@ bool backlog_on_response(struct agent_backlog *backlog, const struct command *re
         on_final(backlog, pending, response);
         return false;
     }
-    // It waits for another broker group, and this one's other requests must not wait with it.
+    // The send depends on another broker group. Take it out of its lane, so that it does not hold
+    // up the other requests to this group.
     if (verdict == VERDICT_UNKNOWN && passed_on) {
         lane_leave(backlog, pending);
         backlog->pause_ms = now < backlog->pause_ms ? backlog->pause_ms : now + PAUSE_MS;
@@ -495,7 +514,8 @@ bool backlog_on_response(struct agent_backlog *backlog, const struct command *re
         numbering_renew(&backlog->group->numbering, uv_hrtime());
         number(backlog, pending);
     }
-    // A replica without a leader takes as long to reject the next attempt as it did this one.
+    // Give up now if another attempt would end after the deadline. A replica without a leader takes
+    // as long to reject the next attempt as it took for this one.
     bool hopeless = verdict == VERDICT_NO_MASTER && !pending->in_doubt &&
                     now + PAUSE_MS + (now - pending->sent_ms) >= deadline_ms(backlog, pending);
     if (hopeless) {
@@ -515,7 +535,8 @@ void backlog_on_master_lost(struct agent_backlog *backlog, bool heard)
     backlog->master = NULL;
     backlog->pause_ms = 0;
     backlog->failed_ms = now_of(backlog);
-    while (backlog->sent.count > 0) { // From the last, so that each finds its place at once.
+    // Take the newest request first, so that put_back() finds each one's place at once.
+    while (backlog->sent.count > 0) {
         struct pending *pending =
             CONTAINER_OF(backlog->sent.order.prev, struct pending, by_opaque.order);
         if (heard && pending->conduct.polls && now_of(backlog) - pending->sent_ms > HOLD_MIN_MS) {

@@ -1,5 +1,7 @@
-/* The requests of one application's connection that have not ended. They leave in the order in
- * which they came, and return to their place if they are to be sent again. Loop thread only. */
+/* The backlog holds the unfinished requests of one application connection. Requests are sent in
+ * order of arrival, and return to their place in that order if they must be sent again. A lane is a
+ * set of requests that must take effect in order, such as the sends to one queue. Loop thread
+ * only. */
 #ifndef ADMIN_AGENT_BACKLOG_H
 #define ADMIN_AGENT_BACKLOG_H
 
@@ -7,29 +9,34 @@
 
 enum { SPREAD_TOPICS_MAX = 32 };
 
-/* Its requests leave with positive opaques. It must not move. */
+/* A backlog sends its requests with positive opaques (request ids). The struct must not move. */
 struct agent_backlog {
     struct agent_group *group;
-    struct conn *application; /* Borrowed; NULL once it has left. */
+    struct conn *application; /* Borrowed; NULL once the application has disconnected. */
     struct conn *master;      /* Borrowed; NULL while nothing may be sent. */
     struct list waiting;
-    struct list blocked; /* By the request ahead in their lane. */
-    struct map sent;     /* By opaque. */
-    struct map lanes;    /* The last request of each. */
+    /* Requests that must wait for an earlier request of their lane (see conduct.h). */
+    struct list blocked;
+    struct map sent;  /* Requests that await the master's response, by opaque. */
+    struct map lanes; /* The last request of each lane, by the lane's id. */
     uint64_t arrivals;
     int32_t last_opaque;
-    size_t held;        /* Bytes. */
-    size_t pressing;    /* Those of them that are not polls, and so will soon be free. */
-    size_t risky_count; /* Sent, and not freely repeatable. */
-    uint64_t pause_ms;  /* Nothing is sent until then. */
-    uint64_t served_ms; /* When a master last gave its verdict on a send. */
-    size_t declined;    /* Bytes of the request that waits in the connection. */
-    uint64_t failed_ms; /* When a master was last lost, or did not serve. */
-    bool given_up;      /* A send has waited in vain, and no master has served since. */
+    size_t held;     /* The memory of all requests in the backlog, in bytes. */
+    size_t pressing; /* The bytes of `held` that are not long polls, and so will soon be freed. */
+    size_t risky_count; /* The number of sent requests that are not REPEAT_FREELY. */
+    uint64_t pause_ms;  /* No request is sent before this time. */
+    uint64_t served_ms; /* When a master last gave a final response to a send. */
+    /* The size in bytes of the request that was left unread in the connection for lack of
+     * memory. */
+    size_t declined;
+    uint64_t failed_ms; /* When the master was last lost, or last failed to serve a request. */
+    /* A send has timed out waiting for a master, and no master has served a request since. */
+    bool given_up;
     uint64_t scanned_ms;
-    bool slow; /* By that scan, a response is overdue. */
+    bool slow; /* The last scan of the sent requests found an overdue response. */
     uint64_t warned_ms;
-    /* Recent topics whose keys have homes in other groups, and whose queues so keep no order. */
+    /* Hashes of recent topics whose idempotency keys are homed in other broker groups. Keyed sends
+     * to these topics are not kept in order. */
     uint64_t spread_topics[SPREAD_TOPICS_MAX];
     size_t spread_count;
     struct buf scratch;
@@ -44,16 +51,17 @@ static inline bool backlog_empty(const struct agent_backlog *backlog)
     return backlog->held == 0;
 }
 
-/* From on_command. Copies the request. False: there is no room, and it will come again. */
+/* Call from on_command. Copies the request. Returns false if memory is short; the connection then
+ * delivers the request again later. */
 bool backlog_add(struct agent_backlog *backlog, const struct command *request, struct slice frame);
-/* Sends what may leave now. */
+/* Sends the waiting requests that may go to the master now. */
 void backlog_flush(struct agent_backlog *backlog);
-/* True if it says that the replica has no master, or is fenced. */
+/* Returns true if the response says that the replica has no master, or is fenced by a cut-over. */
 bool backlog_on_response(struct agent_backlog *backlog, const struct command *response);
-/* `heard`: the master may have read what was sent. */
+/* `heard` is true if the master may have read the requests that were sent to it. */
 void backlog_on_master_lost(struct agent_backlog *backlog, bool heard);
 void backlog_on_application_lost(struct agent_backlog *backlog);
-/* Gives up what has waited too long. True if the master fails or is slow. */
+/* Fails the requests that have waited too long. Returns true if the master is failing or slow. */
 bool backlog_tick(struct agent_backlog *backlog);
 
 #endif

@@ -59,8 +59,9 @@ static uint64_t keyed_topic_of(const struct command *request)
     return keyed ? lane_by(request, terse ? "b" : "topic", 0) : 0;
 }
 
-/* Applied again after its grace, it would count as the answer to a second check, and be final. The
- * broker asks again anyway. */
+/* A rollback in response to a check-back is never repeated. Applied again after its grace period,
+ * it would count as the response to a second check, and become final. The broker asks again
+ * anyway. */
 static bool is_provisional_rollback(const struct command *request)
 {
     int32_t decision = 0;
@@ -85,7 +86,8 @@ struct conduct conduct_of_request(const struct command *request)
         .keyed_topic = keyed_topic_of(request),
         .lane = lane_of(request),
     };
-    // Only Java and libraftmq are sure to mark their one-way requests.
+    // Only Java clients and libraftmq reliably flag their one-way requests, so any other client's
+    // send may be one-way.
     conduct.outlives =
         command_is_oneway(request) || request->code == REQUEST_END_TRANSACTION ||
         request->code == REQUEST_UPDATE_CONSUMER_OFFSET ||
@@ -114,7 +116,9 @@ enum verdict verdict_of_response(int32_t code, const struct command *response)
         return VERDICT_SERIAL_TAKEN;
     case STATUS_UNKNOWN_OUTCOME:
         return VERDICT_UNKNOWN;
-    case STATUS_TIMED_OUT: // A follower's leader was silent, unless the leader asked a client.
+    // A follower timed out on its leader, so the outcome is unknown. But if the leader had to ask a
+    // client, the timeout is final.
+    case STATUS_TIMED_OUT:
         return (traits_of(code) & REQ_ASKS_CLIENT) == 0 ? VERDICT_UNKNOWN : VERDICT_FINAL;
     default:
         return VERDICT_FINAL;

@@ -26,25 +26,27 @@ struct asker {
 };
 
 struct query {
-    struct list link; /* Until it has ended. */
+    struct list link; /* In directory.queries until the query has ended. */
     struct agent_directory *directory;
-    struct asker *asker; /* NULL: nobody waits. */
+    /* The application connection that waits for the response; NULL if it has closed. */
+    struct asker *asker;
     struct buf frame;
-    size_t first; /* The place of the first nameserver asked, */
-    size_t asked; /* and how many were. */
-    size_t calls; /* Under way; it is freed after the last. */
+    size_t first; /* The index of the first nameserver that was asked. */
+    size_t asked; /* The number of nameservers that have been asked. */
+    /* The number of calls under way. The query is not freed before the last one returns. */
+    size_t calls;
     uint64_t asked_ms;
     struct attempt {
-        struct query *query; /* NULL: not yet made. */
+        struct query *query; /* NULL if this nameserver has not been asked yet. */
         bool pending;
-    } attempts[AGENT_SERVERS_MAX]; /* By place. */
+    } attempts[AGENT_SERVERS_MAX]; /* By the index of the nameserver. */
 };
 
 struct poll {
     struct agent_directory *directory;
     bool pending;
-    uint64_t asked_ms; /* 0: it is due. */
-    size_t agreeing;   /* As agent_groups_agreeing(). */
+    uint64_t asked_ms; /* When the last poll was sent; 0 makes the next one due at once. */
+    size_t agreeing;   /* The last result of agent_groups_agreeing() for this nameserver. */
 };
 
 struct agent_directory {
@@ -57,10 +59,10 @@ struct agent_directory {
     size_t current;
     struct list askers;
     struct list queries;
-    size_t query_count; /* In that list. */
+    size_t query_count; /* The length of `queries`. */
     struct poll polls[AGENT_SERVERS_MAX];
-    nameserver_set heard;  /* By their last polls, */
-    nameserver_set failed; /* as these. */
+    nameserver_set heard;  /* The nameservers that answered their last poll. */
+    nameserver_set failed; /* The nameservers whose last poll failed. */
     bool warned;
     struct buf scratch;
 };
@@ -120,7 +122,8 @@ static void on_polled(void *context, enum status status, const struct command *r
         log_warn(agent->options.log, "no nameserver answers", "count=%zu", directory->count);
     }
     directory->warned = directory->failed == all_of(directory);
-    // News from one counts when the others confirm it, so they are asked at once.
+    // If this nameserver names a new master, poll the others at once, because the change counts
+    // only when they confirm it.
     bool news = answered && agent_groups_follow(agent, place, response);
     for (size_t i = 0; news && i < directory->count; i++) {
         directory->polls[i].asked_ms = i == place ? poll->asked_ms : 0;
@@ -216,7 +219,8 @@ static void ask_next(struct query *query)
     }
 }
 
-/* It knows no leader, and one that does has yet to respond. */
+/* Returns true if the responding nameserver knows no leader, and another that may know one has yet
+ * to respond. */
 static bool is_outdone(const struct query *query, const struct command *response)
 {
     const struct agent_directory *directory = query->directory;
@@ -275,7 +279,8 @@ void agent_directory_tick(struct agent_directory *directory, bool troubled)
 
 /* --- Applications ------------------------------------------------------------------------- */
 
-/* A change would reach one nameserver, while its sender believes that it has reached all. */
+/* The agent forwards only read-only requests. A change would reach one nameserver, while its sender
+ * believes that it has reached all. */
 static bool is_query(int32_t code)
 {
     return code == REQUEST_GET_ROUTEINFO_BY_TOPIC || code == REQUEST_GET_BROKER_CLUSTER_INFO ||

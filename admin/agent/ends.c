@@ -69,7 +69,8 @@ void application_reject(struct conn *conn, const struct command *request, enum s
                         const char *remark)
 {
     struct command response;
-    // Some consumers take any rejection of this query for "no offset", and skip to the end.
+    // An offset query gets no rejection, because some consumers take any rejection to mean "no
+    // offset", and skip to the end of the queue.
     if (conn == NULL || command_is_oneway(request) ||
         request->code == REQUEST_QUERY_CONSUMER_OFFSET) {
         return;

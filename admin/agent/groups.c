@@ -9,10 +9,13 @@
 
 enum {
     LOOPBACK = 0x7F000000,
-    LOOPBACK_FIRST = 0x020000, /* Systems and people use 127.0.x.y and 127.1.x.y. */
+    /* The agent's addresses start at 127.2.0.0, because systems and users take 127.0.x.y and
+     * 127.1.x.y. */
+    LOOPBACK_FIRST = 0x020000,
     LOOPBACK_COUNT = 0xFD0000,
     VIP_OFFSET = 2,
-    /* A client keeps a route for 30 s, so it must not see a moment without a master. */
+    /* How long routes still name the agent as the master of a group that has none. A client keeps a
+     * route for 30 s, so it must not see a brief gap. */
     MASTERLESS_GRACE_MS = 10000,
 };
 
@@ -96,7 +99,8 @@ static struct agent_group *group_new(struct agent *agent, const struct name *nam
     return group;
 }
 
-/* Of a BrokerData. *master has port 0 if it names none. NULL if the group is unknown. */
+/* Finds or creates the group of a BrokerData object. *master gets port 0 if the object names no
+ * master. Returns NULL if the group is unknown and cannot be created. */
 static struct agent_group *group_of(struct agent *agent, const json_t *data, struct host *master)
 {
     struct name name;
@@ -112,8 +116,9 @@ static struct agent_group *group_of(struct agent *agent, const json_t *data, str
     return fits ? group_new(agent, &name, *master) : NULL;
 }
 
-/* Followers count only if the nameserver vouches for them. Apache's slaves would grant locks and
- * keep offsets that their master never learns of. */
+/* Reads the replicas from a BrokerData object. Followers count only if a raftmq nameserver confirms
+ * that they forward requests. Apache's slaves would grant locks and keep offsets that their master
+ * never learns of. */
 static struct replica_listing listing_of(const json_t *data, bool with_followers)
 {
     struct replica_listing listing = {0};
@@ -164,13 +169,14 @@ bool agent_groups_follow(struct agent *agent, size_t nameserver, const struct co
     return changed;
 }
 
-/* The replica in use is probed, and those that are out of reach until they respond. With no other
- * to turn to, none is. */
+/* Probes the replica in use, and each unreachable replica until it responds. Probes nothing if
+ * there is no other replica to switch to. */
 static void probe_replicas(struct agent_group *group, nameserver_set heard)
 {
     struct agent_replicas *replicas = &group->replicas;
     size_t listed = 0;
-    bool has_follower = false; // Otherwise they may be Apache's, which logs each probe as an error.
+    // Without a listed follower the brokers may be Apache's, which log each probe as an error.
+    bool has_follower = false;
     for (size_t i = 0; i < replicas->count; i++) {
         listed += (replicas->all[i].listed & heard) != 0;
         has_follower |= (replicas->all[i].listed & ~replicas->all[i].named & heard) != 0;
@@ -251,7 +257,7 @@ static int append(const char *bytes, size_t size, void *out)
     return 0;
 }
 
-/* On the tree, so that members which only Apache has are kept. */
+/* Edits the JSON tree in place, so that members which only Apache sends are kept. */
 bool agent_groups_rewrite_route(struct agent *agent, struct slice route, struct buf *out)
 {
     struct body body = {0};

@@ -1,7 +1,8 @@
-/* The broker groups that the agent knows: the replicas of each, and the agent's address for it.
+/* The broker groups that the agent knows: the replicas of each, and the address at which the agent
+ * listens for each.
  *
- * That address follows from the group's name alone. Applications keep their routes through a
- * restart of the agent, and a request does not name its group. Loop thread only. */
+ * The address is derived from the group's name alone, because applications keep their routes
+ * through a restart of the agent, and a request does not name its group. Loop thread only. */
 #ifndef ADMIN_AGENT_GROUPS_H
 #define ADMIN_AGENT_GROUPS_H
 
@@ -12,9 +13,11 @@
 enum { AGENT_GROUPS_MAX = 1024, AGENT_GROUP_PORTS = 1000 };
 
 enum agent_group_state {
-    GROUP_UNBOUND, /* Routes name its own addresses, until the agent can listen. */
+    /* The agent is not listening for the group yet, so routes name the brokers' own addresses. */
+    GROUP_UNBOUND,
     GROUP_SERVED,
-    GROUP_AMBIGUOUS, /* Another group's name gives the same address, so neither uses it. */
+    /* Another group's name maps to the same address, so the agent serves neither group. */
+    GROUP_AMBIGUOUS,
 };
 
 enum agent_group_use { GROUP_UNUSED, GROUP_USED, GROUP_USED_WITH_TLS };
@@ -25,30 +28,39 @@ struct agent_group {
     struct name name;
     enum agent_group_state state;
     struct host address;
-    struct host master; /* Where requests go: a follower stands in for a master out of reach. */
+    /* The replica that gets the requests: the master, or a follower if the master is
+     * unreachable. */
+    struct host master;
     struct agent_replicas replicas;
-    struct agent_probe probes[AGENT_REPLICAS_MAX]; /* By the index of their replica. */
-    enum agent_group_use use;                      /* Since the last tick. */
-    uint64_t listed_ms;                            /* When a nameserver last named a master. */
+    struct agent_probe probes[AGENT_REPLICAS_MAX]; /* One probe for each entry of replicas.all. */
+    enum agent_group_use use; /* Whether any session has used the group since the last tick. */
+    uint64_t listed_ms;       /* When a nameserver last named a master. */
     struct listener listener;
-    struct listener vip_listener; /* Open if its port is not 0. */
+    /* On the port of RocketMQ's VIP channel. Open if its port is not 0. */
+    struct listener vip_listener;
     struct numbering numbering;
 };
 
-/* On IPv4 loopback another loopback address with the same port, and otherwise one of the next
- * AGENT_GROUP_PORTS ports. Pure. */
+/* Returns the agent's address for the broker group `name`. If `listen` is on IPv4 loopback, that is
+ * another loopback address with the same port; otherwise it is one of the next AGENT_GROUP_PORTS
+ * ports. Pure. */
 struct host agent_group_address(struct host listen, struct slice name);
 
-/* Takes a nameserver's response to GET_BROKER_CLUSTER_INFO. True if its masters have changed. */
+/* Updates the groups from a nameserver's response to GET_BROKER_CLUSTER_INFO. Returns true if the
+ * masters that this nameserver names have changed. */
 bool agent_groups_follow(struct agent *agent, size_t nameserver, const struct command *response);
-/* Probes replicas, and chooses among them by what these nameservers list. */
+/* Probes the replicas, and chooses each group's replica from those that the nameservers in `heard`
+ * list. */
 void agent_groups_tick(struct agent *agent, nameserver_set heard);
-/* Of how many groups this nameserver names the master that most of those heard name. */
+/* Counts the broker groups for which `nameserver` names the same master as most of the nameservers
+ * in `heard`. */
 size_t agent_groups_agreeing(struct agent *agent, size_t nameserver, nameserver_set heard);
-/* A frame has come from a replica; it has rejected a request for want of a master. */
+/* Call the first when any frame arrives from the replica at `host`, and the second when that
+ * replica rejects a request because it has no master. */
 void agent_group_on_heard(struct agent_group *group, struct host host);
 void agent_group_on_rejected(struct agent_group *group, struct host host);
-/* Appends a TopicRouteData with the agent's addresses. False if it cannot be read. */
+/* Appends `route`, a TopicRouteData, to `out` with the agent's addresses in place of the brokers'.
+ * Returns false if the route cannot be parsed. */
 bool agent_groups_rewrite_route(struct agent *agent, struct slice route, struct buf *out);
 
 void agent_groups_close(struct agent *agent);

@@ -8,17 +8,20 @@ enum {
     STREAMS_MAX = 4096,
     STREAM_WINDOW = 1024 * 1024,
     CONNECTION_WINDOW = 8 * 1024 * 1024,
-    RESPONSE_KEPT_MAX = 1024 * 1024, /* A larger one is passed on as it comes. */
+    /* A larger response is not buffered whole, but passed on as it arrives. */
+    RESPONSE_KEPT_MAX = 1024 * 1024,
     METADATA_MAX = 64,
     METADATA_SIZE_MAX = 16 * 1024,
-    PREFIX_SIZE = 5,         /* Of a message: a flag, and its size. */
-    STATUS_TAG = 1 << 3 | 2, /* The first fields of a TelemetryCommand. */
+    PREFIX_SIZE = 5, /* The prefix of a gRPC message: a compression flag, and the size. */
+    /* The protobuf tag of a TelemetryCommand's first field. Its second field is the Settings. */
+    STATUS_TAG = 1 << 3 | 2,
     SETTINGS_TAG = 2 << 3 | 2,
 };
 
 enum call_kind { CALL_PLAIN, CALL_SEND, CALL_RECEIVE, CALL_TELEMETRY };
 
-/* Each name and value ends with a NUL, which HTTP/2 allows in neither. */
+/* The headers or trailers of a call. Each name and value ends with a NUL, which HTTP/2 allows in
+ * neither. */
 struct metadata {
     struct buf texts;
     size_t count;
@@ -28,8 +31,9 @@ struct metadata {
 struct flow {
     struct metadata headers;
     struct buf bytes;
-    size_t taken; /* By the other session, */
-    size_t whole; /* which may have up to here. */
+    size_t taken; /* How many of `bytes` the receiving HTTP/2 session has read. */
+    /* How many of `bytes` are complete messages, which the receiving session may read. */
+    size_t whole;
     bool ended;
 };
 
@@ -38,7 +42,7 @@ struct relayed_call {
     struct map_node by_stream;
     int32_t stream;
     struct list in_waiting;
-    struct grpc_upstream *upstream; /* NULL unless a gateway has it. */
+    struct grpc_upstream *upstream; /* NULL unless the call is open at a gateway. */
     struct map_node by_their_stream;
     int32_t their_stream;
     enum call_kind kind;
@@ -48,7 +52,7 @@ struct relayed_call {
     struct buf settings;
     bool responding;
     struct ticket ticket;
-    uint64_t first_ms; /* When a gateway first got it; or 0. */
+    uint64_t first_ms; /* When the call was first sent to a gateway; or 0. */
     size_t charged;
 };
 
@@ -101,7 +105,8 @@ static void call_fail(struct relayed_call *call, uint32_t error)
     call_free(call);
 }
 
-/* Frees a call that has outgrown the budget. */
+/* Updates the agent's memory count for the call. Fails and frees the call if the agent is over its
+ * limit. */
 static void charge(struct relayed_call *call)
 {
     struct agent_stats *stats = &call->calls->agent->stats;
@@ -110,7 +115,8 @@ static void charge(struct relayed_call *call)
                   call->trailers.texts.capacity + call->settings.capacity;
     stats->held_bytes += size - call->charged;
     call->charged = size;
-    // A small response must pass, or the SDK would retry a send that has succeeded.
+    // A small response to a send passes even over the limit, or the SDK would retry a send that has
+    // succeeded.
     bool small = call->first_ms != 0 && call->kind == CALL_SEND &&
                  call->response.bytes.size <= CONN_SMALL_SIZE;
     if (stats->held_bytes > AGENT_HELD_MAX && !small) {
@@ -154,7 +160,8 @@ static void metadata_clear(struct metadata *metadata)
     metadata->count = 0;
 }
 
-/* Releases the next message of a stream, with its prefix, if all of it is there. */
+/* If the stream's next message has arrived in full, makes it readable and returns it with its
+ * prefix. */
 static bool flow_next(struct flow *flow, struct slice *message)
 {
     size_t left = flow->bytes.size - flow->whole;
@@ -217,7 +224,8 @@ static void wait_again(struct relayed_call *call, bool cancel)
     struct flow *request = &call->request;
     detach(call, cancel);
     if (call->responding && call->kind != CALL_TELEMETRY) {
-        call_fail(call, NGHTTP2_INTERNAL_ERROR); // The application has a part of the response.
+        // The call cannot be repeated, because the application already has a part of the response.
+        call_fail(call, NGHTTP2_INTERNAL_ERROR);
         return;
     }
     metadata_clear(&call->response.headers);
@@ -234,7 +242,8 @@ static void wait_again(struct relayed_call *call, bool cancel)
     buf_close(&request->bytes);
     request->bytes = bytes;
     request->whole = call->settings.size;
-    list_prepend(&call->calls->waiting, &call->in_waiting); // The other calls rest on it.
+    // Telemetry goes first, because the other calls depend on it.
+    list_prepend(&call->calls->waiting, &call->in_waiting);
 }
 
 static ssize_t read_request(nghttp2_session *http2, int32_t stream, uint8_t *to, size_t capacity,
@@ -270,7 +279,7 @@ void grpc_calls_start(struct grpc_calls *calls, struct grpc_upstream *upstream)
         call->their_stream =
             nghttp2_submit_request(upstream->http2, NULL, pairs, count, &body, NULL);
         if (call->their_stream < 0) {
-            upstream->going_away = true; // Its stream ids are used up.
+            upstream->going_away = true; // The connection has used up its stream ids.
             return;
         }
         list_remove(at);
@@ -494,7 +503,8 @@ static int on_request_frame(nghttp2_session *http2, const nghttp2_frame *frame, 
         call_fail(call, NGHTTP2_REFUSED_STREAM);
         return 0;
     }
-    if (call->kind == CALL_SEND || call->kind == CALL_PLAIN) { // A stop awaits commits, too.
+    // Plain calls count too, so that a stopping agent waits for commits as well as sends.
+    if (call->kind == CALL_SEND || call->kind == CALL_PLAIN) {
         ticket_open(&call->ticket, &calls->numbering, SERIALS_PER_CALL);
         calls->agent->open_changes++;
     }

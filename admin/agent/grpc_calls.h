@@ -1,8 +1,9 @@
-/* The HTTP/2 sessions of a gRPC application and of its gateways, and the calls between them.
+/* The HTTP/2 sessions of a gRPC application and of its gateways, and the calls that the agent
+ * relays between them.
  *
- * A call is kept whole until it has ended, and so is a small response, so a repeat is invisible.
- * Only Telemetry streams both ways; its repeat begins with the last Settings. It touches no
- * connection. Loop thread only. */
+ * The agent buffers a whole request until its call has ended, and a small response too, so the
+ * application does not notice a repeat. Only Telemetry streams in both directions; its repeat
+ * begins with the last Settings message. This module does no I/O. Loop thread only. */
 #ifndef ADMIN_AGENT_GRPC_CALLS_H
 #define ADMIN_AGENT_GRPC_CALLS_H
 
@@ -13,24 +14,25 @@
 
 enum { GRPC_RECEIVES_KEPT = 256 };
 
-/* Neither may move. */
+/* The calls of one application connection. Neither this struct nor a grpc_upstream may move. */
 struct grpc_calls {
     struct agent *agent;
     nghttp2_session *http2;
     struct map by_stream;
-    struct list waiting; /* For a gateway. */
+    struct list waiting; /* Calls that wait for a gateway. */
     struct numbering numbering;
-    struct grpc_upstream *latest; /* Which was last given a call; or NULL. */
+    struct grpc_upstream *latest; /* The gateway session that was last given calls; or NULL. */
 };
 
 struct grpc_upstream {
     nghttp2_session *http2;
     struct map by_stream;
-    bool going_away; /* Its node is stopping. */
+    bool going_away; /* The gateway takes no new calls, usually because its node is stopping. */
     bool has_served;
-    struct grpc_calls *calls; /* NULL until it is given one. */
-    /* A gateway renews the messages of a receive, unless it hears that the client cancelled it too
-     * late. nghttp2 may not reset a closed stream, so these frames go between its own. */
+    struct grpc_calls *calls; /* NULL until the session is first given calls. */
+    /* RST_STREAM frames for receives that the client cancelled after the gateway had responded.
+     * Without them, the gateway would keep renewing the received messages. nghttp2 may not reset a
+     * closed stream, so the agent writes these frames between nghttp2's own. */
     struct buf late_resets;
     struct {
         int32_t stream;
@@ -40,13 +42,13 @@ struct grpc_upstream {
 };
 
 void grpc_calls_init(struct grpc_calls *calls, struct agent *agent);
-/* After its upstreams. */
+/* Call only after grpc_upstream_close() of each gateway session that was given these calls. */
 void grpc_calls_close(struct grpc_calls *calls);
-/* Submits those that wait. */
+/* Submits the waiting calls to `upstream`. */
 void grpc_calls_start(struct grpc_calls *calls, struct grpc_upstream *upstream);
 
 void grpc_upstream_init(struct grpc_upstream *upstream);
-/* Its calls wait again. */
+/* The session's open calls go back to waiting for a gateway. */
 void grpc_upstream_close(struct grpc_upstream *upstream);
 
 #endif

@@ -9,7 +9,9 @@
 enum {
     PING_TICKS = 200 / AGENT_TICK_MS,
     SILENT_TICKS = 800 / AGENT_TICK_MS,
-    DOUBLINGS_MAX = 3, /* Of that, for each gateway in a row that has not served. */
+    /* SILENT_TICKS doubles for each gateway in a row that has served no call, at most this many
+     * times. */
+    DOUBLINGS_MAX = 3,
     ROUND_PAUSE_MS = 200,
     UNWRITTEN_MAX = 1024 * 1024,
     QUEUED_FRAMES_MAX = 16384,
@@ -19,11 +21,13 @@ struct grpc_client {
     struct list in_relay;
     struct grpc_relay *relay;
     struct conn *conn;
-    bool heard; /* Its first byte tells whether it uses TLS. */
+    /* The application has sent bytes. The agent writes nothing earlier, because the first byte
+     * tells whether the connection uses TLS. */
+    bool heard;
     struct grpc_calls calls;
-    struct list links; /* All but the last are going away. */
-    size_t failures;   /* Of links, since one has served. */
-    uint64_t dial_ms;  /* Not before. */
+    struct list links; /* The connections to gateways. All but the last are going away. */
+    size_t failures;   /* The number of gateway connections lost since one last served a call. */
+    uint64_t dial_ms;  /* No gateway is dialed before this time. */
 };
 
 struct gateway_link {
@@ -31,7 +35,9 @@ struct gateway_link {
     struct grpc_client *client;
     struct conn *conn;
     size_t place;
-    bool heard; /* Calls wait for that, so that a failed attempt leaves none in doubt. */
+    /* The gateway has sent bytes. Calls wait for that, so that a failed connection attempt leaves
+     * no outcome unknown. */
+    bool heard;
     uint32_t quiet_ticks;
     uint32_t slow_ticks; /* The longest that a recent ping took. A busy gateway gets more time. */
     struct grpc_upstream upstream;

@@ -4,7 +4,7 @@
 
 #include "admin/agent/agent.h"
 
-/* Zeroed at first. It must not move. */
+/* Zero the struct before use. It must not move. */
 struct agent_metrics {
     const struct agent_stats *stats;
     uint64_t started_ms;
@@ -15,7 +15,7 @@ struct agent_metrics {
 /* Errors (logged): STATUS_IO. */
 WARN_UNUSED enum status agent_metrics_start(struct agent_metrics *metrics,
                                             const struct agent *agent, struct host listen);
-/* Also if it has not started. */
+/* May be called even if the server was never started. */
 void agent_metrics_stop(struct agent_metrics *metrics);
 
 #endif

@@ -5,9 +5,11 @@
 
 enum {
     ASK_TICKS = 400 / AGENT_TICK_MS,
-    /* A stock producer's 3 s then suffice to find two replicas unreachable, and to use a third. */
+    /* The silence after which a replica is unreachable. Within a stock producer's 3 s timeout, the
+     * agent can give up two replicas and use a third. */
     UNREACHABLE_TICKS = 1100 / AGENT_TICK_MS,
-    REDIAL_TICKS = 5 * ASK_TICKS, /* TCP itself tries ever more rarely. */
+    /* A silent connection is replaced this often, because TCP's own retries become ever rarer. */
+    REDIAL_TICKS = 5 * ASK_TICKS,
 };
 
 void probe_on_heard(struct agent_probe *probe, struct agent_replica *replica)
@@ -63,7 +65,8 @@ void probe_tick(struct agent_probe *probe, struct agent *agent, struct agent_rep
     }
     if (probe->conn != NULL) {
         struct command request;
-        command_init_request(&request, REQUEST_BROKER_HEARTBEAT, 1); // Only nameservers serve it.
+        // Only nameservers serve this request, so a broker rejects it at once.
+        command_init_request(&request, REQUEST_BROKER_HEARTBEAT, 1);
         conn_send_command(probe->conn, &request);
     }
 }

@@ -24,7 +24,8 @@ void rejoin_prompt(struct agent *agent, struct conn *application, const struct c
 
 void rejoin_amend(const struct agent *agent, int32_t request_code, struct command *response)
 {
-    static const char nobody[] = "no consumer "; // Apache's remark begins so too.
+    // Apache's remark for a consumer group without members begins with the same words.
+    static const char nobody[] = "no consumer ";
     if (request_code == REQUEST_GET_CONSUMER_LIST_BY_GROUP &&
         agent_now(agent) < agent->rejoining_ms && response->code == RESPONSE_SYSTEM_ERROR &&
         response->remark.size >= strlen(nobody) &&

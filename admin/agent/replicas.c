@@ -10,7 +10,7 @@ struct agent_replica *replicas_find(struct agent_replicas *replicas, struct host
     return NULL;
 }
 
-/* NULL if there is no room. A master may take a follower's place. */
+/* Returns NULL if the table is full. A master may take a follower's slot. */
 static struct agent_replica *add(struct agent_replicas *replicas, struct host host, bool master,
                                  struct host current)
 {
@@ -63,8 +63,8 @@ static int votes(nameserver_set set, nameserver_set heard)
     return __builtin_popcount(set & heard);
 }
 
-/* A nameserver that is cut off names a former master until its lease ends, so the majority counts,
- * and then the latest news. */
+/* A nameserver that is cut off names a former master until its lease ends. So the majority of
+ * nameservers decides, and the most recent change breaks a tie. */
 static bool is_likelier_master(const struct agent_replica *one, const struct agent_replica *other,
                                nameserver_set heard)
 {
@@ -91,7 +91,7 @@ static bool has_rejected(const struct agent_replica *replica, uint64_t now_ms)
     return replica->rejected_ms != 0 && now_ms - replica->rejected_ms < REPLICA_REJECTION_MS;
 }
 
-/* Both are listed, and both can be reached or neither. */
+/* Compares two listed replicas that are either both reachable or both unreachable. */
 static bool is_better(const struct agent_replica *one, const struct agent_replica *other,
                       nameserver_set heard, uint64_t now_ms)
 {

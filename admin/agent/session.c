@@ -11,12 +11,15 @@ enum {
     GREETING_OPAQUE = 0,
     GREETING_MAX = 2 * 1024 * 1024,
     GREETING_TIMEOUT_MS = 5000,
-    /* Below the time after which a broker forgets a client that hangs. */
+    /* How long a stored heartbeat may be replayed. This is less than the time after which a broker
+     * forgets a client that hangs. */
     HEARTBEAT_VALID_MS = 100000,
     REDIAL_MS = 100,
-    /* A former master that is alive responds at once, and a silent one must not cost much. */
+    /* How long to wait for a former master's responses. A live one responds at once, and a silent
+     * one must not cause a long delay. */
     LEAVE_MS = 150,
-    /* One that has just rejected requests is alive, and its successor may know no serials. */
+    /* The longer wait for a former master that has just rejected requests, and so is alive. Its
+     * successor may know no serials, and so be unable to deduplicate repeats. */
     LEAVE_ALIVE_MS = 1000,
     CALLS_MAX = 4096,
 };
@@ -64,14 +67,17 @@ static void keep_for_greeting(struct agent_session *session, const struct comman
     }
     if (session->greeting.size + frame.size > GREETING_MAX ||
         agent->stats.held_bytes + frame.size > AGENT_HELD_MAX) {
-        forget_greeting(session); // The client's next heartbeat must do.
+        // The heartbeat cannot be kept, so a new master must wait for the client's next one.
+        forget_greeting(session);
         return;
     }
     buf_put_slice(&session->greeting, frame);
     agent->stats.held_bytes += frame.size;
 }
 
-/* One frame at a time, because Apache serves a connection on many threads. */
+/* Replays the next stored frame (the heartbeat, or a request to leave a group) to the master.
+ * Frames go one at a time, because Apache serves a connection on many threads and could reorder
+ * them. */
 static void greet(struct agent_session *session)
 {
     struct buf scratch = {0};
@@ -100,7 +106,8 @@ static void call_free(struct agent_session *session, struct map_node *node)
     free(CONTAINER_OF(node, struct master_call, node));
 }
 
-/* Under an opaque of the agent's, so that no response reaches another master than asked for it. */
+/* Forwards a master's request to the application. The agent assigns its own opaque, so that the
+ * response cannot reach a different master than the one that asked. */
 static void call_application(struct agent_session *session, const struct command *request)
 {
     struct conn *application = session->backlog.application;

@@ -1,5 +1,5 @@
-/* An application's connection to a broker group, and the connection to the master that stands for
- * it. Loop thread only.
+/* A session pairs an application's connection for one broker group with the agent's own connection
+ * to that group's master. Loop thread only.
  *
  *   DOWN ──► GREETING ──► OPEN ──► LEAVING
  *    ▲──────────┴──────────┴──────────┘ */
@@ -10,9 +10,11 @@
 
 enum session_state {
     SESSION_DOWN,
-    SESSION_GREETING, /* The master learns of the client's groups. */
+    /* The agent replays the client's heartbeat, so that the master learns the client's groups. */
+    SESSION_GREETING,
     SESSION_OPEN,
-    SESSION_LEAVING, /* A former master may still respond. */
+    /* The master has changed, and the agent waits for the former master's last responses. */
+    SESSION_LEAVING,
 };
 
 struct agent_session {
@@ -20,22 +22,24 @@ struct agent_session {
     struct agent_backlog backlog;
     bool encrypted;
     enum session_state state;
-    struct conn *conn; /* To `host`, unless it is down. */
+    struct conn *conn; /* The connection to `host`; NULL in SESSION_DOWN. */
     struct host host;
-    uint64_t dial_ms;  /* That host is not dialed again before. */
-    uint64_t heard_ms; /* Its last frame, or when the state began. */
-    /* The signed frames of the last heartbeat, and of the groups left since. */
+    uint64_t dial_ms;  /* The same host is not dialed again before this time. */
+    uint64_t heard_ms; /* When the master last responded, or when the current state began. */
+    /* The signed frames to replay to a new master: the client's last heartbeat, and its later
+     * requests to leave groups. */
     struct buf greeting;
-    size_t greeted;        /* Bytes of it. */
-    uint64_t heartbeat_ms; /* 0: there has been none. */
-    uint64_t prompted_ms;  /* For one (rejoin.h). */
-    struct map calls;      /* The master's requests that the application is to answer. */
+    size_t greeted;        /* How many bytes of `greeting` have been sent to the current master. */
+    uint64_t heartbeat_ms; /* When the application last sent a heartbeat; 0 if it never did. */
+    /* When rejoin_prompt() last tried to make the application send a heartbeat. */
+    uint64_t prompted_ms;
+    struct map calls; /* The master's requests that the application is to answer. */
     int32_t last_call;
 };
 
 /* The listener's context is a struct agent_group. */
 void agent_session_accept(struct listener *listener);
-/* May free it. True if its master fails or is slow. */
+/* May free the session. Returns true if the session's master is failing or slow. */
 bool agent_session_tick(struct agent_session *session);
 void agent_session_free(struct agent_session *session);
 

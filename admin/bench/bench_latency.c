@@ -9,19 +9,22 @@
 
 #include <stdlib.h>
 
-/* Opaques above those of slots; the queue id is added. */
+/* A pull's opaque is PULL_OPAQUE plus the queue id, which is above the opaques of all send
+ * slots. */
 enum { PULL_OPAQUE = 2000000000, KEY_HALF = 16 };
 
 struct consumer {
-    uint32_t opened;                       /* The connection that its pulls are on. */
-    int64_t offsets[QUEUES_PER_TOPIC_MAX]; /* Negative: not known yet. */
+    /* The value of bench_conn.opened when the pulls were sent; it changes on a reconnect. */
+    uint32_t opened;
+    /* The next offset to pull from each queue; negative if not known yet. */
+    int64_t offsets[QUEUES_PER_TOPIC_MAX];
     bool waiting[QUEUES_PER_TOPIC_MAX];
 };
 
 struct latency_bench {
     struct frame_template send;
     struct frame_template pull;
-    struct consumer *consumers; /* One for each target. */
+    struct consumer *consumers; /* One consumer for each target broker. */
 };
 
 static struct consumer *consumer_of(const struct bench *bench, const struct bench_conn *conn)
@@ -62,7 +65,8 @@ static void poll_queue(struct bench *bench, struct bench_conn *conn, struct cons
     conn_flush_later(conn->conn);
 }
 
-/* Also each second, which retries a pull that failed. */
+/* Starts a pull on each queue that has none. Runs on connecting and also each second, which retries
+ * a pull that failed. */
 static void greet(struct bench *bench, struct bench_conn *conn)
 {
     struct consumer *consumer = consumer_of(bench, conn);

@@ -13,29 +13,31 @@
 #include <stdlib.h>
 
 enum { POP_MESSAGES = 32, INVISIBLE_MS = 60000 };
-/* Each pass leaves a consumer group, and a small topic would use up the cluster's in minutes. */
+/* The most passes over the topic with --repeat. Each pass leaves a consumer group behind, and a
+ * small topic would reach the cluster's limit of groups in minutes. */
 enum { PASSES_MAX = 256 };
 static_assert((int)POP_MESSAGES < (int)BENCH_STEPS_MAX, "each acknowledgment is a step");
 
-/* One reading of a broker's backlog by one consumer group. A broker may return nothing while other
- * pops hold its queues, so the pass ends only if nothing else happened beside an empty pop. */
+/* A pass is one reading of a broker's backlog by one consumer group. A broker may return nothing
+ * while other pops hold its queues, so the pass ends only if no other request made progress during
+ * an empty pop. */
 struct pass {
     uint32_t number;
-    uint64_t progress; /* Pops and acknowledgments that have succeeded. */
-    bool drained;      /* No pop begins until there is more progress. */
+    uint64_t progress; /* The number of pops and acknowledgments that have succeeded. */
+    bool drained;      /* The backlog seems empty, so no pop begins until `progress` grows. */
 };
 
 struct round {
-    uint64_t progress; /* Of the pass, when the pop began. */
+    uint64_t progress; /* The pass's `progress` when this round's pop began. */
     uint32_t acks_open;
     uint32_t acked;
     uint64_t popped;
-    uint64_t bytes; /* Of the bodies that were popped. */
+    uint64_t bytes; /* The total size of the popped bodies. */
 };
 
 struct pop_bench {
-    struct pass *passes;  /* One for each target. */
-    struct round *rounds; /* One for each slot. */
+    struct pass *passes;  /* One pass for each target broker. */
+    struct round *rounds; /* One round (a pop and its acknowledgments) for each slot. */
     bool out_of_passes;
     struct buf group;
     struct buf topic;
@@ -54,7 +56,7 @@ static struct round *round_of(const struct bench_conn *conn, uint32_t slot)
     return &pop->rounds[(size_t)(conn - conn->bench->conns) * conn->slot_count + slot];
 }
 
-/* Valid until the next call. */
+/* Returns the consumer group's name for a pass. The result is valid until the next call. */
 static struct slice group_of(const struct bench *bench, uint32_t pass)
 {
     struct pop_bench *pop = bench->context;
@@ -98,7 +100,8 @@ static bool start(struct bench *bench, struct bench_conn *conn, uint32_t slot)
 {
     struct pop_bench *pop = bench->context;
     struct pass *pass = pass_of(conn);
-    // An empty topic ends the run, or --repeat would create groups as fast as it can.
+    // Begin another pass only if this one found messages. On an empty topic, --repeat would
+    // otherwise create consumer groups as fast as it can.
     if (pass->drained && pass->progress > 0 && bench->options->repeat &&
         target_idle(bench, conn->target)) {
         if (pass->number + 1 < PASSES_MAX) {
@@ -120,7 +123,7 @@ static bool start(struct bench *bench, struct bench_conn *conn, uint32_t slot)
     draft_number(&request, "invisibleTime", INVISIBLE_MS);
     draft_text(&request, "pollTime", slice_text("0"));
     draft_number(&request, "bornTime", (int64_t)clock_wall_ms(clock_system()));
-    draft_text(&request, "initMode", slice_text("0")); // From the first message.
+    draft_text(&request, "initMode", slice_text("0")); // Start at the first message.
     draft_text(&request, "expType", slice_text("TAG"));
     draft_text(&request, "exp", slice_text("*"));
     draft_flag(&request, "order", false);
@@ -129,7 +132,7 @@ static bool start(struct bench *bench, struct bench_conn *conn, uint32_t slot)
     return true;
 }
 
-/* A retried message carries its handle. `made` is the handle of any other. */
+/* A retried message carries its own receipt handle. For any other message, the handle is `made`. */
 static void acknowledge(struct bench_conn *conn, uint32_t opaque, struct slice group,
                         const struct message *message, const struct pop_handle *made)
 {
@@ -159,7 +162,7 @@ static void acknowledge(struct bench_conn *conn, uint32_t opaque, struct slice g
     conn_send_command(conn->conn, &request.command);
 }
 
-/* False if the response lacks what handles need. */
+/* Returns false if the pop response lacks the fields that receipt handles are built from. */
 static bool acknowledge_all(struct bench_conn *conn, uint32_t slot, const struct command *reply)
 {
     struct round *round = round_of(conn, slot);
@@ -179,7 +182,8 @@ static bool acknowledge_all(struct bench_conn *conn, uint32_t slot, const struct
     struct message message;
     size_t size;
     while (round->popped < POP_MESSAGES && message_decode(rest, &message, &size) == STATUS_OK) {
-        // The messages of a queue come together, and the filter leaves none out.
+        // The messages of a queue arrive together and unfiltered, so the first one seen gives the
+        // queue's start offset.
         if (message.queue_id != handle.queue_id) {
             handle.queue_id = message.queue_id;
             handle.offset_first = message.queue_offset;

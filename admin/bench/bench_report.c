@@ -1,4 +1,4 @@
-/* What a load has measured, as text or JSON. */
+/* Reports the measurements of a `raftmq bench` run, as text or JSON. */
 #include "admin/bench/bench.h"
 
 #include "admin/format/output.h"
@@ -22,7 +22,7 @@ static json_t *latency_json(const struct bench_counts *counts)
                      ms(histogram_percentile(latency, 0.999)), "max", ms(latency->max_ns));
 }
 
-/* Takes json. */
+/* Takes ownership of `json`. */
 static void print_line(FILE *out, json_t *json)
 {
     output_json_line(out, json);

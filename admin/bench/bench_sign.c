@@ -26,7 +26,8 @@ void bench_sign_template(struct bench *bench, struct frame_template *template)
     }
 }
 
-/* The same bytes in a copy of the template. Unescaped text is not in either, and stays. */
+/* Maps a slice of the template to the same bytes in `copy`. Unescaped text lies outside the
+ * template's bytes, and is returned unchanged. */
 static struct slice in_copy(const struct frame_template *template, const uint8_t *copy,
                             struct slice value)
 {
@@ -49,13 +50,15 @@ void bench_sign_frame(struct bench *bench, const struct frame_template *template
     }
     command_init_request(&request, decoded->code, 0);
     request.body = in_copy(template, copy, decoded->body);
-    request.field_count = decoded->field_count - 2; // AccessKey and Signature come last.
+    // Leave out AccessKey and Signature, which are the last two fields.
+    request.field_count = decoded->field_count - 2;
     for (uint32_t i = 0; i < request.field_count; i++) {
         request.fields[i] = (struct field){decoded->fields[i].name,
                                            in_copy(template, copy, decoded->fields[i].value)};
     }
     bench_sign(bench, &request);
-    // Base64 needs no escapes, so the signature is in the frame itself.
+    // Base64 needs no escapes, so the decoded signature points into the frame, and can be
+    // overwritten in place.
     size_t at =
         (size_t)(decoded->fields[decoded->field_count - 1].value.data - template->bytes.data);
     ASSERT(at < template->bytes.size);

@@ -7,10 +7,11 @@
 #include "common/remoting/diagnosis/observations.h"
 #include "common/remoting/extension.h"
 
-/* Nothing says beforehand whether a nameserver is up. */
+/* The timeout is short, because it is not known in advance whether a nameserver is up. */
 enum { NAMESERVER_TIMEOUT_MS = 500 };
 
-/* NULL unless the request succeeds and its response is JSON with that array. */
+/* Returns the response's JSON body; NULL unless the request succeeds and the body has an array
+ * named `array`. */
 static json_t *ask(struct cli *cli, const char *address, const struct command *request,
                    const char *array)
 {
@@ -34,7 +35,7 @@ static json_t *ask_for_report(struct cli *cli, const char *address, int32_t code
     return ask(cli, address, &request, "observations");
 }
 
-/* False if a replica is down. */
+/* Appends the report of each replica that is up. Returns false if any replica is down. */
 static bool ask_replicas(struct cli *cli, const json_t *group, json_t *reports)
 {
     bool all_up = true;
@@ -55,8 +56,8 @@ static bool ask_replicas(struct cli *cli, const json_t *group, json_t *reports)
     return all_up;
 }
 
-/* Nameservers often share the nodes' hosts, so while a node is down only the one in use is asked.
- */
+/* Nameservers often run on the nodes' hosts. So while a node is down (`all` is false), only the
+ * nameserver in use is asked. */
 static void ask_nameservers(struct cli *cli, bool all, json_t *reports)
 {
     for (size_t i = 0; all ? raftmq_client_nameserver(cli->client, i) != NULL : i == 0; i++) {
@@ -68,7 +69,7 @@ static void ask_nameservers(struct cli *cli, bool all, json_t *reports)
     }
 }
 
-/* The names as keys; NULL if they are not known. */
+/* Returns an object whose keys are the names of all topics; NULL if they are not known. */
 static json_t *ask_for_topics(struct cli *cli)
 {
     struct command request;
@@ -95,7 +96,8 @@ void application_findings(const struct cli *cli, const json_t *groups, json_t *f
     if (quiet.timeout_ms > NAMESERVER_TIMEOUT_MS) {
         quiet.timeout_ms = NAMESERVER_TIMEOUT_MS;
     }
-    // A nameserver also lacks the topics of a broker group that is down.
+    // Ask the nameservers only if every leader has reported, because a nameserver lacks the topics
+    // of a broker group that is down.
     if (application_facts_complete(&facts)) {
         ask_nameservers(&quiet, all_up, reports);
     }

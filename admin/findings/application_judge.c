@@ -8,10 +8,12 @@
 #include <string.h>
 
 enum {
-    LAG_MIN = 100,     /* Messages. */
-    SKIPPED_MIN = 30,  /* Messages that a filter has not matched. */
-    FAILURES_MIN = 15, /* In a minute. */
-    /* Instances of one service may happen to send their first transactions to different topics. */
+    LAG_MIN = 100, /* The smallest consumer lag that is reported, in messages. */
+    /* A filter that matches nothing is reported once it has skipped this many messages. */
+    SKIPPED_MIN = 30,
+    FAILURES_MIN = 15, /* The fewest failed deliveries in a minute that count as a retry storm. */
+    /* The fewest samples that show a producer group to be shared. With fewer, instances of one
+     * service may just happen to have sent their first transactions to different topics. */
     SAMPLES_MIN = 4,
     KEY_SIZE = 640,
 };
@@ -57,12 +59,13 @@ static const enum finding_code codes[OBSERVATION_KINDS] = {
 struct judge {
     const struct application_facts *facts;
     bool complete;
-    /* For each kind, an object from the subject to the array of its observations. */
+    /* For each kind of observation, a JSON object that maps a subject to the array of its
+     * observations. */
     json_t *subjects[OBSERVATION_KINDS];
-    json_t *absences; /* From GROUP/TOPIC to the number of broker groups that lack the topic. */
+    json_t *absences; /* Maps "GROUP/TOPIC" to the number of broker groups that lack the topic. */
 };
 
-/* OBSERVATION_KINDS for one of a later release. */
+/* Returns OBSERVATION_KINDS for an unknown word, such as a kind from a later release. */
 static enum observation_kind kind_of(const char *word)
 {
     enum observation_kind kind = 0;
@@ -172,7 +175,8 @@ static void gather(struct judge *judge, const json_t *report)
     }
 }
 
-/* Amounts add up over the servers. Of other numbers the largest stands. */
+/* Combines the servers' observations of one subject. Counts are added up; for any other number, the
+ * largest value is kept. */
 static json_t *totals_of(enum observation_kind kind, const json_t *observations)
 {
     json_t *totals = json_object();
@@ -193,15 +197,16 @@ static json_t *totals_of(enum observation_kind kind, const json_t *observations)
                 }
                 json_object_set_new(totals, key, json_integer(total));
             } else if (json_is_string(value) && json_string_length(value) == 0) {
-                json_object_set_new(totals, key, json_true()); // Its key alone says it all.
+                // An empty string is a flag, which the templates must see as set.
+                json_object_set_new(totals, key, json_true());
             }
         }
     }
     return totals;
 }
 
-/* A client has another port at each server. Removes the addresses whose hosts are among the keys of
- * `hosts`, and adds those of the others. */
+/* Lists each client once, although it has a different port at each server. Removes the addresses
+ * whose hosts are already keys of `hosts`, and adds the remaining addresses' hosts to it. */
 static void drop_repeated_clients(json_t *clients, json_t *hosts)
 {
     json_t *added = json_object();
@@ -219,14 +224,16 @@ static void drop_repeated_clients(json_t *clients, json_t *hosts)
 
 /* --- Judging ------------------------------------------------------------------------------ */
 
-/* Has every broker group either made the observation about GROUP/TOPIC, or no such topic? */
+/* Returns true if every broker group has either made this observation about "GROUP/TOPIC", or lacks
+ * the topic. */
 static bool is_unanimous(const struct judge *judge, const char *subject, const json_t *observations)
 {
     size_t absent = (size_t)json_member_number(judge->absences, subject);
     return judge->complete && json_array_size(observations) + absent == judge->facts->broker_count;
 }
 
-/* A slow consumer leaves some queues standing while it works on others, in any broker group. */
+/* Returns true if the consumer group may be merely slow rather than stuck. A slow consumer leaves
+ * some queues standing while it works on others, possibly in another broker group. */
 static bool may_be_slow(const struct judge *judge, const char *group)
 {
     return !judge->complete || is_truncated(judge, OBSERVED_CATCHING_UP) ||
@@ -257,7 +264,8 @@ static bool holds(const struct judge *judge, enum observation_kind kind, const c
     case OBSERVED_NO_MATCH:
         return is_unanimous(judge, subject, observations) &&
                json_member_number(totals, "messages") >= SKIPPED_MIN;
-    case OBSERVED_PRODUCER_GROUP_SHARED: // With `count`, a check has reached the wrong service.
+    // A `count` above 0 means that a check-back has reached the wrong service.
+    case OBSERVED_PRODUCER_GROUP_SHARED:
         return json_member_number(totals, "samples") >= SAMPLES_MIN ||
                json_member_number(totals, "count") > 0;
     default:

@@ -6,19 +6,23 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-enum { APPLICATION_SUBJECTS_MAX = 50 }; /* Of one code; further ones are left out. */
+/* The most subjects that are reported for one finding code; further ones are left out. */
+enum { APPLICATION_SUBJECTS_MAX = 50 };
 
-/* Borrows all. */
+/* All members are borrowed. */
 struct application_facts {
-    const json_t *reports; /* An array; a replica's report also has `broker`, its group's name. */
-    size_t broker_count;   /* Broker groups of the cluster, also those that gave no report. */
-    const json_t *topics;  /* The names of all topics, as keys; NULL if they are not known. */
+    /* An array of the servers' reports. A replica's report also has `broker`, the name of its
+     * broker group. */
+    const json_t *reports;
+    /* The number of broker groups in the cluster, including those that gave no report. */
+    size_t broker_count;
+    const json_t *topics; /* The names of all topics, as keys; NULL if they are not known. */
 };
 
 /* Whether the leader of every broker group has reported. */
 bool application_facts_complete(const struct application_facts *facts);
 
-/* Whether `topics` would make a difference. */
+/* Returns true if knowing facts->topics could change the findings. */
 bool application_facts_need_topics(const struct application_facts *facts);
 
 void application_judge(const struct application_facts *facts, json_t *findings);

@@ -1,4 +1,4 @@
-/* What applications get wrong. finding.h explains the columns. */
+/* The table of findings about applications' mistakes. finding.h explains the columns. */
 #ifndef ADMIN_FINDINGS_APPLICATION_TABLE_H
 #define ADMIN_FINDINGS_APPLICATION_TABLE_H
 

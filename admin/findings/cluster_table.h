@@ -1,5 +1,5 @@
-/* What can be wrong with a cluster. finding.h explains the columns, and template.h the texts. The
- * console has the same texts in Chinese, in zh-cluster.js. */
+/* The table of findings about the cluster. finding.h explains the columns, and template.h the
+ * syntax of the texts. The console has the same texts in Chinese, in zh-cluster.js. */
 #ifndef ADMIN_FINDINGS_CLUSTER_TABLE_H
 #define ADMIN_FINDINGS_CLUSTER_TABLE_H
 

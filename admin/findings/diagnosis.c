@@ -15,8 +15,11 @@
 #include "common/remoting/extension.h"
 
 enum {
-    GLANCE_MS = 1000,  /* How long the status waits for a nameserver. */
-    CALLERS_TRIED = 6, /* Each may be long gone, and cost a timeout. */
+    /* How long the diagnosis waits for a nameserver, except in scope DIAGNOSE_HOSTS. */
+    GLANCE_MS = 1000,
+    /* The most addresses of a nameserver's recent callers to try. Each may be long gone, and cost a
+     * timeout. */
+    CALLERS_TRIED = 6,
 };
 
 json_t *diagnosis_survey_node(struct cli *cli, const char *address)
@@ -26,7 +29,8 @@ json_t *diagnosis_survey_node(struct cli *cli, const char *address)
     if (groups != NULL || health_parse(trouble) != HEALTH_NOT_OPEN) {
         return groups != NULL ? groups : json_array();
     }
-    // All groups of a first start wait for the same reason, so one stands for them.
+    // At a node's first start all of its groups wait for the same reason, so asking one group is
+    // enough.
     json_t *group = group_status_at(cli, "", NULL, address);
     const json_t *report = replica_report(json_array_get(json_object_get(group, "replicas"), 0));
     if (json_object_set(group, "group", json_object_get(report, "group")) != 0) {
@@ -36,7 +40,8 @@ json_t *diagnosis_survey_node(struct cli *cli, const char *address)
     return json_pack("[o]", group);
 }
 
-/* Nothing is registered, but nodes may run and wait for each other. */
+/* If no broker group is registered, asks the nodes that recently called a nameserver. They may be
+ * running and waiting for each other. */
 static void survey_callers(const struct cli *cli, const json_t *callers, json_t *seen)
 {
     struct cli quiet = cli_quiet(cli);
@@ -49,7 +54,8 @@ static void survey_callers(const struct cli *cli, const json_t *callers, json_t 
     }
 }
 
-/* No nameserver lists such a group, but the other groups of its nodes know where it should be. */
+/* Looks for each silent broker group that no nameserver lists, at the addresses that the other
+ * groups on the same nodes report for it. */
 static void survey_unlisted(struct cli *cli, json_t *seen)
 {
     for (size_t i = 0; i < json_array_size(seen); i++) {
@@ -69,7 +75,8 @@ static void survey_unlisted(struct cli *cli, json_t *seen)
     }
 }
 
-/* A host that froze a moment ago seems alive to peers that were asked before its timeout. */
+/* Asks the peers again if they claim to hear a replica that does not respond. A host that froze a
+ * moment ago still seemed alive to peers that were asked before its timeout. */
 static void confirm_hearsay(struct cli *cli, json_t *seen)
 {
     SIGHTING_FOREACH(at, seen)

@@ -150,7 +150,8 @@ static size_t rank_of(const json_t *finding)
     return rank;
 }
 
-/* The cause takes over the symptom's severity, so that folding never hides an outage. */
+/* Records the symptom in its cause. The cause takes the symptom's severity if that is worse, so
+ * that folding never hides an outage. */
 static void absorb(json_t *cause, const json_t *symptom)
 {
     json_t *codes = json_pack("[O]", json_object_get(symptom, "code"));
@@ -164,7 +165,7 @@ static void absorb(json_t *cause, const json_t *symptom)
     }
 }
 
-/* True if the finding has a cause among the candidates. */
+/* Folds `finding` into each of its causes among `candidates`. Returns true if there was any. */
 static bool fold(const json_t *candidates, const json_t *finding)
 {
     bool explained = false;
@@ -185,7 +186,8 @@ static bool fold(const json_t *candidates, const json_t *finding)
 
 void findings_conclude(json_t *findings)
 {
-    enum { CHAIN_MAX = 3 }; // A symptom of a symptom reaches the first cause in a later round.
+    // Folding runs this many rounds, so that a symptom of a symptom reaches the root cause.
+    enum { CHAIN_MAX = 3 };
     json_t *roots = json_array();
     size_t i;
     json_t *finding;

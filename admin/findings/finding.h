@@ -1,15 +1,17 @@
-/* A finding names one thing that is wrong, or worth knowing, and says what to do about it. The
- * status, `doctor` and the console show the same findings. Pure; any thread.
+/* One fault shows as many symptoms on many servers, so servers only report facts and this folder
+ * judges them (decision 0120). A finding names one thing that is wrong, or worth knowing, and says
+ * what to do about it. The status, `doctor` and the console show the same findings. Pure; any
+ * thread.
  *
  * A list of findings is a JSON array of objects:
  *
  *   code, severity   from the finding's row in cluster_table.h or application_table.h
- *   subject          what it is about; a code occurs once for each subject
+ *   subject          what the finding is about; a code occurs once for each subject
  *   evidence         names, numbers and lists, from which the texts are made in any language
  *   detail, remedy   the row's texts, filled with the evidence (template.h)
- *   symptoms         the codes that were folded into it, if any
+ *   symptoms         the codes that were folded into the finding, if any
  *   measured         true if only `doctor` can find it, and not the status
- *   check, status    as `doctor` has always printed them: a broad kind, and "ok" or "problem" */
+ *   check, status    for scripts that read `doctor`: a broad kind, and "ok" or "problem" */
 #ifndef ADMIN_FINDINGS_FINDING_H
 #define ADMIN_FINDINGS_FINDING_H
 
@@ -22,16 +24,18 @@
 
 enum severity {
     SEVERITY_CRITICAL, /* Clients are affected now. */
-    SEVERITY_PROBLEM,  /* The cluster is degraded. Only these two make `doctor` fail. */
-    SEVERITY_WARNING,  /* Someone should look. An application's mistake is never more than this. */
+    /* The cluster is degraded. Only this severity and SEVERITY_CRITICAL make `doctor` fail. */
+    SEVERITY_PROBLEM,
+    /* An operator should investigate. This is the highest severity for an application's mistake. */
+    SEVERITY_WARNING,
     SEVERITY_NOTE,
 };
 
 /* X(name, code, severity, check, text, remedy). Codes never change. */
 #define FINDING_TABLE(X) CLUSTER_FINDINGS(X) APPLICATION_FINDINGS(X)
 
-/* X(symptom, cause, key): a symptom is folded into a cause if their evidence shares a value of this
- * member, which may be a list in either. With NULL as the key, it always is. */
+/* X(symptom, cause, key): a symptom is folded into a cause if their evidence shares a value of the
+ * member `key`, which may be a list in either. If `key` is NULL, the symptom is always folded. */
 #define FOLD_TABLE(X) CLUSTER_FOLDS(X) APPLICATION_FOLDS(X)
 
 enum finding_code {
@@ -41,30 +45,32 @@ enum finding_code {
         FINDING_COUNT
 };
 
-enum { FINDING_LIST_MAX = 64 }; /* A list in the evidence grows no further. */
+enum { FINDING_LIST_MAX = 64 }; /* The most items in a list of a finding's evidence. */
 
-/* Takes `evidence`, an object. If the list has this code and subject already, the two are merged:
- * lists are united, and other members keep their first value. */
+/* Takes ownership of `evidence`, an object. If `findings` already has this code and subject, the
+ * evidence is merged: lists are united, and other members keep their first value. */
 void finding_add(json_t *findings, enum finding_code code, const char *subject, json_t *evidence);
 
 bool finding_has_code(const json_t *finding, enum finding_code code);
 
-/* Appends a check of `doctor` that has found nothing: {check, subject, status, detail}. */
+/* Appends a row for a check of `doctor` that passed: {check, subject, status, detail}. */
 void finding_passed(json_t *findings, const char *check, const char *subject, const char *format,
                     ...) PRINTF_LIKE(4, 5);
 
-/* Appends a check that has failed, and that a finding explains: the same members, a "remedy", and
- * "symptom". People are not shown these rows, but scripts go by their `check` and `subject`. */
+/* Appends a row for a failed check that a finding explains: {check, subject, status, detail,
+ * remedy, symptom}. The text output omits these rows, but scripts rely on their `check` and
+ * `subject`. */
 void finding_symptom(json_t *findings, const char *check, const char *subject, const char *detail);
 
-/* Folds symptoms into their causes, keeps the problems among them as rows of finding_symptom(), and
- * puts the most severe first. */
+/* Folds symptoms into their causes, and sorts the most severe findings first. A folded symptom that
+ * is critical or a problem stays in the list as a finding_symptom() row. */
 void findings_conclude(json_t *findings);
 
-/* Whether one of them is critical or a problem. */
+/* Returns true if any finding is critical or a problem. */
 bool findings_have_problem(const json_t *findings);
 
-/* The table as a new array of {code, severity, check, text, remedy, foldsInto}. */
+/* Returns the table of all findings as a new array of {code, severity, check, text, remedy,
+ * foldsInto}. */
 json_t *findings_describe(void);
 
 #endif

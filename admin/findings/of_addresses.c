@@ -12,7 +12,8 @@
 
 enum { RESTART_MS = 2500 };
 
-/* A wrong port or load balancer may lead to a replica of another group. */
+/* Checks the group's name in the response, because a wrong port or load balancer may lead to a
+ * replica of another group. */
 static bool serves_group(struct cli *cli, const char *address, const char *group)
 {
     struct command request;
@@ -59,8 +60,8 @@ static bool is_replica(const json_t *group, const char *address)
     return found;
 }
 
-/* The route's address is a load balancer's if stableAddress is set. Every broker group has a topic
- * with its own name. */
+/* Checks the address in a broker group's route, which is a load balancer's if stableAddress is set.
+ * It looks up the topic that every broker group has under its own name. */
 static void check_route(struct cli *cli, const json_t *status, json_t *findings)
 {
     const char *group = json_member_word(status, "group");
@@ -90,7 +91,8 @@ static void report(const char *setting, const char *address, bool reachable, jso
     }
 }
 
-/* `tried` has the addresses that were tried, and the hosts that failed, as its keys. */
+/* The keys of `tried` are the addresses that were reached and the hosts that failed; neither is
+ * tried again. */
 static void check_external(struct cli *cli, const struct sighting *at, json_t *tried,
                            json_t *findings)
 {
@@ -108,7 +110,7 @@ static void check_external(struct cli *cli, const struct sighting *at, json_t *t
     }
 }
 
-/* Routes name a gateway by its node's host. */
+/* Checks the gRPC port at the node's host, which is the address that routes give for a gateway. */
 static void check_gateway(struct cli *cli, const struct sighting *at, json_t *tried,
                           json_t *findings)
 {
@@ -124,7 +126,9 @@ static void check_gateway(struct cli *cli, const struct sighting *at, json_t *tr
              at->host + bracketed);
     json_object_set_new(tried, address, json_true());
     bool reachable = accepts_connection(host, colon + 1, cli->timeout_ms);
-    if (!reachable) { // A node that starts or stops serves its replicas a moment longer than this.
+    // Try again after a pause: a node that starts or stops briefly serves its replicas without its
+    // gateway.
+    if (!reachable) {
         usleep(RESTART_MS * 1000);
         reachable = accepts_connection(host, colon + 1, cli->timeout_ms);
     }

@@ -1,5 +1,6 @@
-/* Tries, from this machine, the addresses that the cluster hands to clients besides those of its
- * replicas: the routes, the external addresses and the gRPC gateways. Reports no failure. */
+/* Checks from this machine that the addresses which the cluster gives to clients are reachable: the
+ * routes, the external addresses and the gRPC gateways. The replicas' own addresses are checked
+ * elsewhere. It prints no error if a request fails. */
 #ifndef ADMIN_FINDINGS_OF_ADDRESSES_H
 #define ADMIN_FINDINGS_OF_ADDRESSES_H
 

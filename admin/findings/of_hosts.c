@@ -35,7 +35,8 @@ static bool has_finding(const json_t *findings, enum finding_code code, const st
     return found;
 }
 
-/* The node's offset lies between two bounds, so a slow network is never mistaken for skew. */
+/* Computes a lower and an upper bound of the node's clock offset, so that a slow network is never
+ * mistaken for skew. */
 static void judge_clock(json_t *findings, const struct sighting *at, const json_t *measured,
                         int64_t sent_ms, int64_t received_ms)
 {
@@ -45,7 +46,8 @@ static void judge_clock(json_t *findings, const struct sighting *at, const json_
     if (at_least <= SKEW_MAX_MS && at_most >= -SKEW_MAX_MS) {
         finding_passed(findings, "clock", name_node(at, (char[32]){0}),
                        "%+lld ms from this machine", offset_ms);
-    } else if (!has_finding(findings, FINDING_CLOCK_SKEW, at)) { // Its group's word comes first.
+    } else if (!has_finding(findings, FINDING_CLOCK_SKEW, at)) {
+        // Report this measurement only if the node's broker group has not reported the skew.
         finding_on_node(findings, FINDING_CLOCK_SKEW, at,
                         json_pack("{s:I, s:b}", offset_ms < 0 ? "behindMs" : "aheadMs",
                                   offset_ms < 0 ? -offset_ms : offset_ms, "here", true));
@@ -72,7 +74,8 @@ static void judge_space(json_t *findings, const struct sighting *at, const json_
     double total = number(measured, "diskTotal");
     double available = number(measured, "diskAvailable");
     double used = total > 0 ? 100 * (total - available) / total : 100;
-    // Without forced deletion the percentage has no effect, and a shared disk may have ample space.
+    // Ignore the percentage if forced deletion is off and ample space is free, as on a large shared
+    // disk.
     bool ample = json_is_false(json_object_get(measured, "deletesWhenFull")) &&
                  available >= (double)AMPLE_MIB * MIB;
     if ((used >= USED_MAX_PERCENT && !ample) || available < 2 * number(measured, "diskReserve")) {
@@ -111,8 +114,8 @@ void host_judge(json_t *findings, const struct sighting *at, const json_t *measu
 
 /* --- Comparing ---------------------------------------------------------------------------- */
 
-/* Each node's value as a new array of texts, or NULL if they agree. A node that lacks the key runs
- * another version. */
+/* Returns a new array with each node's value of `key` as text, or NULL if the nodes agree. A node
+ * that lacks the key runs another version, and is left out. */
 static json_t *differing_values(json_t *by_node, const char *key, const json_t *expected)
 {
     json_t *texts = json_array();
@@ -133,7 +136,8 @@ static json_t *differing_values(json_t *by_node, const char *key, const json_t *
     return differ ? texts : NULL;
 }
 
-/* Takes `by_node`, an object {node: {key: text}}. */
+/* Adds a finding for each key whose value differs between nodes. Takes ownership of `by_node`, an
+ * object {node: {key: text}}. */
 static void compare(json_t *findings, enum finding_code code, const char *check, json_t *by_node)
 {
     size_t before = json_array_size(findings);
@@ -178,12 +182,14 @@ void version_findings(const json_t *groups, json_t *findings)
 
 /* --- Asking ------------------------------------------------------------------------------- */
 
-/* A check that could not be made must not pass for one that found nothing. */
+/* Sends a request to the node. A rejection or a timeout becomes a finding, so that a check that
+ * could not be made does not look like a check that passed. */
 static bool ask(struct cli *cli, const struct sighting *at, const struct command *request,
                 struct cli_reply *reply, json_t *findings)
 {
     bool responded = cli_call(cli, at->address, request, reply);
-    // A node measures for one caller at a time, and the console is one too.
+    // Retry while the node is busy. It measures for one caller at a time, and the console may be
+    // calling too.
     for (uint32_t waited_ms = 0;
          responded && reply->command.code == RESPONSE_SYSTEM_BUSY && waited_ms < cli->timeout_ms;
          waited_ms += BUSY_PAUSE_MS) {
@@ -194,7 +200,7 @@ static bool ask(struct cli *cli, const struct sighting *at, const struct command
         return true;
     }
     if (!responded && reply->error.status != RAFTMQ_TIMED_OUT) {
-        return false; // It has stopped since it gave its status, as in a rolling restart.
+        return false; // The node has stopped since it gave its status, as in a rolling restart.
     }
     struct slice error = responded ? reply->command.remark : slice_text(reply->error.remark);
     finding_on_node(findings, FINDING_NODE_UNCHECKED, at,
@@ -202,7 +208,8 @@ static bool ask(struct cli *cli, const struct sighting *at, const struct command
     return false;
 }
 
-/* The values in effect may have been set at run time, and may differ between broker groups. */
+/* Reads the node's configured settings or, with `in_effect`, the values in effect. The latter may
+ * have been set at run time, and may differ between broker groups. */
 static json_t *read_settings(struct cli *cli, const struct sighting *at, bool in_effect,
                              json_t *findings)
 {

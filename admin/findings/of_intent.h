@@ -1,4 +1,5 @@
-/* The findings about the difference between a broker group and its intent. */
+/* Findings about how a broker group differs from its intent: the replica count and pinned leader
+ * that the operator asked for. */
 #ifndef ADMIN_FINDINGS_OF_INTENT_H
 #define ADMIN_FINDINGS_OF_INTENT_H
 
@@ -6,12 +7,14 @@
 
 #include <jansson.h>
 
-/* `group` is a result of group_status(). It gets "intendedReplicas" and "pinnedLeader" if the
- * topology has them, and with a leader "missingReplicas". If that is above 0, a healthy group
- * becomes under-replicated. Appends to `findings` (finding.h). Pure. */
+/* `group` is a result of group_status(). This function adds "intendedReplicas" and "pinnedLeader"
+ * to it if the topology has them, and "missingReplicas" if the group also has a leader. If replicas
+ * are missing, a healthy group becomes under-replicated. Appends to `findings` (finding.h).
+ * Pure. */
 void intent_findings(const struct topology *topology, json_t *group, json_t *findings);
 
-/* The same for the metadata group, which has only a pin. */
+/* Adds a finding if the metadata group's leader is pinned, which is the only intent that group
+ * has. */
 void intent_findings_of_metadata(const struct topology *topology, json_t *findings);
 
 #endif

@@ -8,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* By the `linkTrouble` of a member in a replica's report. Earlier releases give none. */
+/* Maps the `linkTrouble` of a member in a replica's report to a finding. Earlier releases report no
+ * `linkTrouble`. */
 static const struct cause {
     const char *trouble;
     enum finding_code code;
@@ -23,10 +24,12 @@ static const struct cause {
 /* The links that one cause breaks. */
 struct breakage {
     json_t *evidence;
-    struct node_set from[NODE_ID_MAX + 1]; /* By the node that is not reached. */
+    /* For each node id, the nodes that cannot reach that node. */
+    struct node_set from[NODE_ID_MAX + 1];
 };
 
-/* What responds where a replica expects this member; NULL if nothing does. */
+/* Returns the report of the process that responds where a replica expects `member`; NULL if none
+ * responds. */
 static const json_t *find_process(const json_t *rows, const json_t *member)
 {
     const json_t *found = NULL;
@@ -39,13 +42,16 @@ static const json_t *find_process(const json_t *rows, const json_t *member)
             return report;
         }
         if (json_equal(json_object_get(report, "memberId"), json_object_get(member, "id"))) {
-            found = report; // From outside a container network, a node has another address.
+            // Fall back on the id, because a node has another address from outside a container
+            // network.
+            found = report;
         }
     }
     return found;
 }
 
-/* A connection outlasts its network by seconds, but a follower gives up its leader at once. */
+/* Returns true if `member` is the group's leader but this replica does not follow it. That reveals
+ * a broken link seconds before the connection itself fails. */
 static bool has_lost_leader(const struct sighting *at, const json_t *member)
 {
     const json_t *leader = json_object_get(group_leader_row(at->group), "memberId");
@@ -53,14 +59,15 @@ static bool has_lost_leader(const struct sighting *at, const json_t *member)
            !json_equal(leader, json_object_get(at->report, "leaderId"));
 }
 
-/* "" if the link works, or if its other end is down, which is a finding of its own. */
+/* Returns what is wrong with the link to `member`. Returns "" if the link works, or if its other
+ * end is down, which is a separate finding. */
 static const char *trouble_of(const struct sighting *at, const json_t *member)
 {
     const char *trouble = json_member_word(member, "linkTrouble");
     bool rejected = trouble[0] != '\0' && strcmp(trouble, "unreachable") != 0 &&
                     strcmp(trouble, "handshake") != 0;
-    // groups_status() waits for the links of an unhealthy group, but not for those of a healthy
-    // one.
+    // Ignore the links of a healthy group: groups_status() waits for links to come up only in an
+    // unhealthy group.
     if (json_is_true(json_object_get(at->group, "healthy")) ||
         strcmp(json_member_word(member, "membership"), "none") == 0 ||
         row_health(at->row) == HEALTH_ID_TAKEN || row_health(at->row) == HEALTH_REMOVED ||
@@ -95,7 +102,8 @@ static void note_link(struct breakage *breakage, const struct sighting *at, cons
     json_array_append_new(json_object_get(evidence, "node"), json_integer(to));
 }
 
-/* The only node that is at one end of every broken link; 0 if there is none, or two. */
+/* Returns the node that is at one end of every broken link; 0 unless there is exactly one such
+ * node. */
 static unsigned find_suspect(const struct breakage *breakage)
 {
     unsigned suspect = 0;

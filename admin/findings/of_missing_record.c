@@ -8,7 +8,8 @@
 
 #include <string.h>
 
-/* Counts the nodes with this kind of obstacle, and reports them unless `findings` is NULL. */
+/* Counts the nodes whose `recordObstacle` (their reason for having no record) is `kind`. Also adds
+ * findings for them, unless `findings` is NULL. */
 static size_t find(const json_t *nodes, const char *kind, json_t *findings)
 {
     size_t count = 0;
@@ -17,7 +18,8 @@ static size_t find(const json_t *nodes, const char *kind, json_t *findings)
         bool has = strcmp(json_member_word(status, "recordObstacle"), kind) == 0;
         count += has;
         if (has && findings != NULL) {
-            // All nodes tell of a silence, each with its own ports.
+            // Every node reports a silence, each with its own ports in the text, so these reports
+            // share one subject.
             const char *text = json_member_word(status, "recordObstacleText");
             json_int_t node = json_member_number(status, "memberId");
             char name[32] = METADATA_GROUP;
@@ -41,7 +43,8 @@ static bool judge_cluster(const json_t *groups, json_t *findings)
     }
     size_t neighbours = find(nodes, "neighbour", findings);
     size_t faults = find(nodes, "fault", findings);
-    // The others wait for a node that has just started.
+    // Silence counts only if all nodes report it, because otherwise they may be waiting for a node
+    // that has just started.
     bool silent =
         json_array_size(nodes) > 0 && find(nodes, "silence", NULL) == json_array_size(nodes);
     if (upgraded && neighbours + faults == 0 && silent) {
@@ -51,8 +54,8 @@ static bool judge_cluster(const json_t *groups, json_t *findings)
     return upgraded && neighbours == 0 && (faults > 0 || silent);
 }
 
-/* Separately configured clusters share nameservers and node ids. Each is named by its first group.
- */
+/* Identifies the cluster of `group` by the first broker group in a replica's report. Separately
+ * configured clusters can share nameservers and node ids, and are judged separately. */
 static const char *cluster_of(const json_t *group)
 {
     const char *name = NULL;

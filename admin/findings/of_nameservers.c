@@ -43,7 +43,9 @@ static bool lists_leader(const struct brokers *known, const char *group)
     return first != NULL && first->id == 0;
 }
 
-/* A new leader registers a moment after its election, which groups_check_routes() waits for. */
+/* Reports a missing route only if groups_check_routes() found it missing too, or if the nameserver
+ * lists nothing. That function waits for a new leader, which registers a moment after its
+ * election. */
 static void judge_routes(const char *address, const struct brokers *known, const json_t *groups,
                          json_t *findings)
 {

@@ -1,4 +1,5 @@
-/* Asks each nameserver, and judges what it lists. Reports no failure. */
+/* Asks each nameserver for its broker groups, and adds findings about nameservers that are down or
+ * lack routes. It prints no error if a request fails. */
 #ifndef ADMIN_FINDINGS_OF_NAMESERVERS_H
 #define ADMIN_FINDINGS_OF_NAMESERVERS_H
 
@@ -6,8 +7,8 @@
 
 #include <jansson.h>
 
-/* `groups` has been through groups_check_routes(). Returns a new array with the addresses of the
- * nodes that have called a nameserver lately, whether or not they are registered. */
+/* Call groups_check_routes() on `groups` first. Returns a new array with the addresses of the nodes
+ * that have called a nameserver lately, whether or not they are registered. */
 json_t *nameserver_findings(const struct cli *cli, const json_t *groups, json_t *findings);
 
 #endif

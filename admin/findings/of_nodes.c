@@ -5,14 +5,17 @@
 
 #include <string.h>
 
-enum { HEARD_MS = 1500 }; /* Several heartbeats, and less than a request's timeout. */
+/* A replica counts as alive if a peer heard from it within this time. That is several heartbeats,
+ * and less than a request's timeout. */
+enum { HEARD_MS = 1500 };
 
-/* What the other replicas of its group know of a silent one. */
+/* What the other replicas of a broker group report about a replica that does not respond. */
 struct hearsay {
     bool heard;
     bool resyncing;
-    bool awaited;          /* One of them cannot open without it. */
-    json_int_t contact_ms; /* Their last one with it, since the epoch; 0: none. */
+    bool awaited; /* A peer that is still starting cannot open without the silent replica. */
+    /* The peers' last contact with the silent replica, since the epoch; 0 if there was none. */
+    json_int_t contact_ms;
 };
 
 static struct hearsay ask_peers(const struct sighting *silent)
@@ -41,7 +44,8 @@ bool replica_is_heard(const struct sighting *silent)
     return silent->report == NULL && ask_peers(silent).heard;
 }
 
-/* Separately configured clusters share nameservers and node ids. */
+/* Compares the host too, because separately configured clusters can share nameservers and node
+ * ids. */
 static bool is_same_node(const struct sighting *a, const struct sighting *b)
 {
     return a->node == b->node && strcmp(a->host, b->host) == 0;
@@ -60,7 +64,8 @@ static bool node_runs(const struct sighting *silent)
     return runs;
 }
 
-/* Since when the node is down, and what that leaves of its broker groups. */
+/* Returns the evidence for a node that is down: since when, and how that affects each of its broker
+ * groups. */
 static json_t *describe_outage(const struct sighting *down)
 {
     json_t *evidence = json_pack("{s:[], s:[], s:[], s:[s]}", "awaited", "stopped", "fragile",
@@ -97,7 +102,8 @@ static json_t *addressed(const struct sighting *at)
     return json_pack("{s:[s], s:[s]}", "addresses", at->address, "groups", at->name);
 }
 
-/* The default layout has a nameserver on each node's host. */
+/* Returns true if a nameserver on the node's host is down too. The default layout has one on each
+ * node's host. */
 static bool lost_nameserver(const struct sighting *at, const json_t *findings)
 {
     bool lost = false;

@@ -12,7 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* An election is no problem, so a person's command waits for one. */
+/* How long an operator's command waits for the metadata group to elect a leader, since an election
+ * is not a fault. */
 enum { ELECTION_MS = 2000 };
 
 static bool has_id(const json_t *ids, json_int_t id)
@@ -32,7 +33,8 @@ static void add_on_node(json_t *findings, enum finding_code code, json_int_t id,
     finding_add(findings, code, name, evidence);
 }
 
-/* Its replicas, if it has any, are judged with their groups. */
+/* Returns the evidence for a node that does not report to the record. Its replicas, if it has any,
+ * are judged with their broker groups. */
 static json_t *describe_absence(const struct topology_node *node)
 {
     char host[HOST_TEXT_SIZE];
@@ -44,7 +46,8 @@ static json_t *describe_absence(const struct topology_node *node)
                      true);
 }
 
-/* True if a voter of the metadata group is down. */
+/* Adds findings for nodes that are absent or report a problem. Returns true if a voter of the
+ * metadata group is down. */
 static bool judge_nodes(const struct record *record, json_t *findings)
 {
     const json_t *metadata = record_group_status(record, METADATA_GROUP);
@@ -78,8 +81,8 @@ static bool judge_nodes(const struct record *record, json_t *findings)
     return voter_down;
 }
 
-/* A voter of the metadata group whose node runs well, and which its leader cannot count on; or 0.
- */
+/* Returns the id of a metadata group voter whose node is up and reports no problem, but which the
+ * leader does not count as healthy; or 0. */
 static json_int_t find_cut_voter(const struct record *record)
 {
     const json_t *metadata = record_group_status(record, METADATA_GROUP);
@@ -98,7 +101,8 @@ static json_int_t find_cut_voter(const struct record *record)
     return 0;
 }
 
-/* True if a voter stays cut off. */
+/* Returns true, and adds a finding, if a voter of the metadata group stays cut off from its leader
+ * for RELINK_MS. */
 static bool judge_links(struct cli *cli, struct record *record, json_t *findings)
 {
     json_int_t id = find_cut_voter(record);
@@ -142,7 +146,8 @@ static void judge_operations(const struct record *record, json_t *findings)
     }
 }
 
-/* Topics and consumer groups may differ on purpose, as after `topic create -b`. */
+/* Reports items that differ between broker groups. Only a differing user is a problem, because
+ * topics and consumer groups may differ on purpose, as after `topic create -b`. */
 static void judge_conflicts(const struct record *record, json_t *findings)
 {
     const json_t *named = json_object_get(record->status, "conflicts");
@@ -225,7 +230,8 @@ static const char *judge_record(struct cli *cli, struct record *record, json_t *
     return health;
 }
 
-/* Only through replicas that have just responded, so that dead nodes cost no further timeouts. */
+/* Opens the record only through replicas that have just responded, so that dead nodes cost no
+ * further timeouts. */
 static bool open_through(struct cli *cli, const json_t *group, struct record *record)
 {
     size_t i;
@@ -262,7 +268,7 @@ static void describe_groups(const struct record *record, const char *health, jso
 bool record_findings(const struct cli *cli, json_t *groups, json_t *findings)
 {
     struct cli quiet = *cli;
-    json_t *seen = json_object(); /* Ids of records, as keys. */
+    json_t *seen = json_object(); /* The ids of the records that have been judged, as keys. */
     bool degraded = false;
     quiet.err = NULL;
     for (size_t i = 0; i < json_array_size(groups); i++) {
@@ -301,7 +307,8 @@ void record_intent_findings(const struct cli *cli, json_t *groups, json_t *findi
             if (!open_through(&quiet, group, &record)) {
                 continue;
             }
-            (void)record_read(&quiet, &record, 0); // The node's copy may be a second old.
+            // Ask for the current record, because the node's copy may be a second old.
+            (void)record_read(&quiet, &record, 0);
         }
         intent_findings(record.topology, group, findings);
     }

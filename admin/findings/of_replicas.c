@@ -93,7 +93,8 @@ void certificate_findings(const char *host, json_int_t expiry_ms, json_int_t now
     if (expiry_ms == 0 || left_ms > CERTIFICATE_NOTICE_MS) {
         return;
     }
-    // Nodes often share one certificate, and its end is all that they tell of it.
+    // The expiry time identifies the certificate: nodes often share one, and report nothing else
+    // about it.
     char subject[48];
     snprintf(subject, sizeof subject, "certificate %lld", expiry_ms / 1000);
     finding_add(findings, left_ms > 0 ? FINDING_CERTIFICATE_EXPIRING : FINDING_CERTIFICATE_EXPIRED,
@@ -141,7 +142,8 @@ static void judge_archive(const char *group, const json_t *archive, json_t *find
     }
 }
 
-/* Restarts, transfers and drains have other reasons. */
+/* Counts the recent elections that a leader's timeout or disconnection caused. Elections after
+ * restarts, transfers and drains do not count. */
 static json_int_t count_timeouts(const json_t *leader)
 {
     json_int_t after_ms = json_member_number(leader, "askedTime") - ELECTIONS_WINDOW_MS;
@@ -200,7 +202,8 @@ static void judge_leader(const json_t *group, const json_t *leader, json_t *find
     judge_archive(name, json_object_get(report, "archive"), findings);
 }
 
-/* A replica that denies access, or is no raftmq broker, may well lead. */
+/* Returns true if the group may have a leader that this client cannot see, because a replica denies
+ * access or is not a raftmq broker. */
 static bool hides_its_role(const json_t *group)
 {
     const json_t *rows = json_object_get(group, "replicas");

@@ -1,4 +1,5 @@
-/* What the replicas that respond say of their disks, clocks, certificates and groups. Pure. */
+/* Findings from what the responding replicas report about their disks, clocks, certificates and
+ * broker groups. Pure. */
 #ifndef ADMIN_FINDINGS_OF_REPLICAS_H
 #define ADMIN_FINDINGS_OF_REPLICAS_H
 

@@ -74,7 +74,8 @@ void finding_on_node(json_t *findings, enum finding_code code, const struct sigh
     finding_add(findings, code, subject, evidence);
 }
 
-/* The subject of a finding of this code that differs from `evidence` in its groups only. */
+/* Returns the subject of a finding with this code whose evidence differs from `evidence` only in
+ * "groups"; or NULL. */
 static const char *find_twin(const json_t *findings, enum finding_code code, json_t *evidence)
 {
     size_t i;

@@ -60,7 +60,8 @@ static bool put_member(struct buf *out, struct slice name, const json_t *evidenc
     return out->size > before || json_is_true(value);
 }
 
-/* Makes what was appended from `start` on one argument of a command. */
+/* Makes the text from offset `start` on safe as one shell argument, by quoting it or replacing it
+ * with NAME. */
 static void make_argument(struct buf *out, size_t start)
 {
     static const char plain[] =

@@ -8,11 +8,12 @@
 
 #include <jansson.h>
 
-/* A new string. The evidence is never read as a template. */
+/* Returns a new JSON string. Braces and brackets in the evidence are never interpreted. */
 json_t *template_fill(const char *template, const json_t *evidence);
 
-/* The same for a remedy, which has commands between backquotes. A value in one is quoted for the
- * shell if it has a `|`, and replaced by NAME if it is no plain word otherwise. */
+/* Like template_fill(), for a remedy, which has commands between backquotes. A value inside a
+ * command is quoted for the shell if it contains `|`, and is replaced by NAME if it has any other
+ * special character. */
 json_t *template_fill_advice(const char *template, const json_t *evidence);
 
 #endif

@@ -1,5 +1,5 @@
-/* What a command that gives queue offsets out again must tell the operator (docs/decisions/0098).
- * Pure. */
+/* The warning that a command must show when it makes a broker group reuse queue offsets (decision
+ * 0098). */
 #ifndef ADMIN_FORMAT_FORK_NOTICE_H
 #define ADMIN_FORMAT_FORK_NOTICE_H
 

@@ -11,7 +11,8 @@ static bool has_zeros_between(struct slice line, size_t first)
     return line.size >= 8;
 }
 
-/* By the byte order mark, or else by the zeros of Latin text. */
+/* Detects UTF-16 or UTF-32 by the byte order mark, or else by the zero bytes of Latin text. Returns
+ * NULL for any other encoding. */
 static const char *wide_encoding_of(struct slice line)
 {
     if (line.size >= 4 &&
@@ -30,7 +31,7 @@ static int next_byte(struct input_lines *lines)
                                              : getc_unlocked(lines->file);
 }
 
-/* Returns the byte that ended it. */
+/* Returns the byte that ended the line, or EOF. */
 static int read_line(struct input_lines *lines, struct buf *line)
 {
     static const char mark[] = "\xEF\xBB\xBF";
@@ -40,7 +41,9 @@ static int read_line(struct input_lines *lines, struct buf *line)
            !(c == '\r' && lines->cr_alone)) {
         buf_put_u8(line, (uint8_t)c);
         if (line->size == sizeof mark - 1 && slice_starts_with(buf_slice(line), mark)) {
-            buf_clear(line); // Joined files have one in the middle.
+            // Drop a byte order mark on any line, because concatenated files have them in the
+            // middle.
+            buf_clear(line);
         }
     }
     line->size -= c == '\n' && line->size > 0 && line->data[line->size - 1] == '\r';

@@ -12,19 +12,22 @@ struct call;
 struct connection;
 struct session;
 
-/* How the lower levels reach the higher ones. gateway.c fills it in. */
+/* Callbacks through which the gateway's lower folders call the higher ones. gateway.c fills them
+ * in. */
 struct gateway_handlers {
-    /* By HTTP path; NULL if it is not implemented. */
+    /* Looks a method up by its HTTP path. Returns NULL if the method is not implemented. */
     const struct method *(*find_method)(struct slice path);
-    /* A request is complete, or a stream has opened. Passes the call on; see call.h. */
+    /* Runs the call's method when a request is complete or a stream has opened. The handler takes
+     * over the call, as call.h describes. */
     void (*run_call)(struct call *call);
     /* Called once for each call, with its outcome. */
     void (*count_call)(const struct call *call, enum call_result result);
-    /* The call's metadata is about to be freed. May be called again for the same call. */
+    /* Called before the call's metadata is freed. It may be called again for the same call. */
     void (*detach_call)(struct call *call);
-    /* Precedes the cancellation of the connection's calls. */
+    /* Called when a connection closes, before its calls are cancelled. */
     void (*close_connection)(struct connection *connection);
-    /* A broker group's CHECK_TRANSACTION_STATE for a client. Borrows the request. */
+    /* Handles a broker group's CHECK_TRANSACTION_STATE request for a client. Borrows the
+     * request. */
     void (*check_transaction)(struct session *session, struct target *target,
                               const struct command *check);
 };
@@ -33,14 +36,14 @@ enum { DISCARDED_STREAMS_MAX = 256 };
 
 /* The last streams that a client cancelled after their whole response had been written. */
 struct discarded_streams {
-    size_t count; /* Ever. */
+    size_t count; /* The total number ever discarded; `ids` is a ring of the most recent ones. */
     int32_t ids[DISCARDED_STREAMS_MAX];
 };
 
 enum gateway_state {
     GATEWAY_SERVING,
     GATEWAY_ANNOUNCING, /* Clients were told to leave; calls already on their way are accepted. */
-    GATEWAY_FINISHING,  /* No new calls. */
+    GATEWAY_FINISHING,  /* The gateway accepts no new calls, and waits for the running ones. */
     GATEWAY_CLOSING,
 };
 
@@ -56,23 +59,30 @@ struct gateway {
     struct nodes *nodes;
     struct map topics;
     struct list connections;
-    struct list unflushed; /* Connections with output. */
-    struct heap timers;    /* Of calls. */
+    struct list unflushed; /* Connections with output that has not been written yet. */
+    struct heap timers;    /* The timers of all calls. */
     uint64_t timer_sequence;
-    struct list leases; /* By time of renewal. */
-    struct list grants; /* The rights that leases rest on, by time of the next check. */
+    /* The delivered messages that the gateway renews, ordered by their next renewal. */
+    struct list leases;
+    /* The access rights that those message leases depend on, ordered by their next check. */
+    struct list grants;
     size_t lease_count;
     size_t session_count;
-    size_t held;           /* Bytes held by all calls and sessions, */
-    size_t held_anonymous; /* and by connections that have not authenticated. */
-    size_t running_calls;  /* Except Telemetry streams, which never end. */
+    size_t held; /* Bytes held by all calls and sessions. */
+    /* The part of `held` that belongs to connections that have not authenticated. */
+    size_t held_anonymous;
+    /* The number of running calls, not counting Telemetry streams, which never end. */
+    size_t running_calls;
     struct list jobs_waiting;
     struct list jobs_running;
-    size_t unpack_left;        /* Bytes that this loop iteration may still decompress itself. */
-    uint64_t violation_log_ms; /* When the next such line may be written. */
+    /* Bytes that the gateway's thread may still decompress in this loop iteration. Larger work goes
+     * to a job. */
+    size_t unpack_left;
+    /* The earliest time at which the next HTTP/2 protocol violation may be logged. */
+    uint64_t violation_log_ms;
     uint64_t sweep_ms;
     enum gateway_state state;
-    uint64_t state_end_ms; /* Of ANNOUNCING and FINISHING. */
+    uint64_t state_end_ms; /* When GATEWAY_ANNOUNCING or GATEWAY_FINISHING ends at the latest. */
 };
 
 static inline uint64_t gateway_now(const struct gateway *gateway)

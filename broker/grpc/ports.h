@@ -12,27 +12,33 @@
 struct job;
 struct link;
 
-/* As rpc_cb: the response is NULL unless the status is STATUS_OK. */
+/* Receives the result of a link's request. As with rpc_cb, the response is NULL unless the status
+ * is STATUS_OK. */
 typedef void link_cb(void *context, enum status status, const struct command *response);
 
 struct gateway_ports {
     void *context;
     const struct clock *clock;
-    struct gateway_stats *stats; /* May be NULL, */
-    const struct log *log;       /* and so may this. */
+    struct gateway_stats *stats; /* May be NULL. */
+    const struct log *log;       /* May be NULL. */
 
-    /* Client connections, by the transport given to http2_open(). */
+    /* These four functions act on a client connection, identified by the `transport` that was given
+     * to http2_open(). */
     void (*write)(void *transport, struct slice bytes);
     size_t (*unwritten)(void *transport);
-    void (*admit)(void *transport);      /* The client has authenticated. */
-    void (*disconnect)(void *transport); /* http2_close() follows later. */
+    void (*admit)(void *transport); /* Called when the client has authenticated. */
+    /* Starts closing the connection; the port calls http2_close() later. */
+    void (*disconnect)(void *transport);
 
-    /* A remoting connection, which reports to link_on_request() and link_on_lost(); or NULL. */
+    /* Opens a remoting connection, which reports its events to link_on_request() and
+     * link_on_lost(). Returns NULL on failure. */
     void *(*dial)(void *context, struct link *link, struct host host);
-    /* False if nothing was sent. Otherwise `done` is called once, later; NULL makes it oneway. */
+    /* Returns false if nothing was sent. Otherwise `done` is called once, later. If `done` is NULL,
+     * the request is one-way. */
     bool (*request)(void *remote, struct command *request, uint64_t timeout_ms, link_cb *done,
                     void *context);
-    /* Pending requests fail later; the link gets no more events. */
+    /* Closes a remoting connection. Its pending requests fail later, and its link gets no more
+     * events. */
     void (*hang_up)(void *remote);
 
     /* Call job->run() in another thread, and later job_finished() in this one. */

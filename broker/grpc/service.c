@@ -1,3 +1,5 @@
+/* Implements the gateway's ports (ports.h) with libuv sockets, and runs the gateway on its own
+ * thread and loop. */
 #include "broker/grpc/service.h"
 #include "broker/grpc/gateway.h"
 #include "broker/grpc/sessions/nodes.h"
@@ -21,7 +23,9 @@
 
 enum {
     REQUESTS_MAX = 512 * 1024,
-    IDLE_TIMEOUT_MS = 120000, /* SDKs send a heartbeat at least every 30 seconds. */
+    /* A client connection that is idle this long is closed. SDKs send a heartbeat at least every 30
+     * seconds. */
+    IDLE_TIMEOUT_MS = 120000,
     UNHEARD_TIMEOUT_MS = 30000,
     ANONYMOUS_TIMEOUT_MS = 30000,
     REJECTION_LOG_PERIOD_MS = 10000,
@@ -50,7 +54,7 @@ struct grpc_service {
     uint64_t rejection_log_ms;
 };
 
-/* A link's connection. */
+/* The remoting connection behind a link (links/link.h). */
 struct outbound {
     struct grpc_service *service;
     struct remote *remote;
@@ -122,7 +126,8 @@ static void *port_dial(void *context, struct link *link, struct host host)
         .random = &service->gateway.random,
         .tls = nameserver ? group_tls_to_nameserver(&service->tls)
                           : group_tls_to_leader(&service->tls),
-        // The gateway's own links are few, and must not wait behind a burst of clients.
+        // Only clients' links are paced. The gateway's own links are few, and must not wait behind
+        // a burst of clients.
         .pacer = link->client != NULL ? &service->pacer : NULL,
     };
     struct outbound *outbound = mem_alloc(sizeof *outbound);
@@ -135,8 +140,8 @@ static bool port_request(void *remote, struct command *request, uint64_t timeout
                          void *context)
 {
     struct outbound *outbound = remote;
-    // A remote reconnects on demand, but a new connection would lack the hello and so have the
-    // node's rights. This happens when the callback of a lost request sends another.
+    // Never let the remote reconnect by itself: the new connection would lack GATEWAY_HELLO, and so
+    // have the node's rights. The case arises when the callback of a lost request sends another.
     if (outbound->used && !remote_is_open(outbound->remote)) {
         return false;
     }
@@ -238,7 +243,7 @@ static void on_pending(struct listener *listener)
 
 static void on_wakeup(uv_timer_t *timer)
 {
-    (void)timer; // It only ends the loop's wait; on_turn() follows.
+    (void)timer; // The timer only wakes the loop up; on_turn() then does the work.
 }
 
 static void on_turn(uv_prepare_t *turn)
@@ -301,7 +306,9 @@ static void start_gateway(struct grpc_service *service, const struct settings *s
     size_t anonymous = (size_t)config_integer(settings->config, "maxUnauthenticatedConnections");
     size_t half = (settings->connections_max + 1) / 2;
     conn_gate_init(&service->gate, anonymous < half ? anonymous : half);
-    conn_share_init(&service->share, SIZE_MAX); // Only for turns: budget.h bounds the memory.
+    // The share only makes connections take turns. It has no limit, because budget.h bounds the
+    // memory.
+    conn_share_init(&service->share, SIZE_MAX);
     conn_pacer_init(&service->pacer);
     service->rpc = rpc_new(&service->loop, REQUESTS_MAX);
     gateway_init(&service->gateway, &service->ports, settings, random_system());

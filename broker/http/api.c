@@ -15,12 +15,17 @@
 enum {
     WAIT_MS = 5000,
     TIMEOUT_MS = 5000,
-    COMMAND_MS = 20000,       /* A search through a long queue must not keep its turn forever. */
-    STATUS_TIMEOUT_MS = 1000, /* The overview must stay live while a host is silent. */
+    /* The deadline for one command, so that a search through a long queue does not block other
+     * requests forever. */
+    COMMAND_MS = 20000,
+    /* A short timeout for status requests, so that the overview stays live while a host is
+     * silent. */
+    STATUS_TIMEOUT_MS = 1000,
     PARAMETER_MAX = 1024,
-    CURSOR_MAX = 16 * 1024, /* It may name every broker group. */
+    CURSOR_MAX = 16 * 1024, /* The longest paging cursor. A cursor may name every broker group. */
     MESSAGES_SIZE = 900,
-    /* Attempts count until they succeed, so this exceeds the requests that can be under way. */
+    /* The failed logins allowed at once. An attempt counts as failed until it succeeds, so this
+     * must exceed the requests that one user can have under way. */
     LOGIN_BURST = TURNS_OF_USER_MAX + TURNS_RUNNING_MAX,
     LOGIN_INTERVAL_MS = 5000,
 };
@@ -32,11 +37,13 @@ struct exchange {
     struct http_response *response;
     json_t *parameters;
     struct login login;
-    struct buf attempt; /* Its source in api->logins; empty unless it brought a password. */
+    /* The request's key in api->logins (address and user); empty unless the request carried a
+     * password. */
+    struct buf attempt;
     struct api_turn turn;
     struct cli cli;
     char nameservers[NAMESERVERS_MAX * HOST_TEXT_SIZE];
-    char messages[MESSAGES_SIZE + 1]; /* What the command wrote for a person. */
+    char messages[MESSAGES_SIZE + 1]; /* The warnings and errors that the CLI command printed. */
 };
 
 void api_init(struct api *api, const struct settings *settings, const struct log *log)
@@ -111,7 +118,7 @@ static int append_text(const char *text, size_t size, void *out)
     return 0;
 }
 
-/* Takes result. */
+/* Responds with `result` as JSON, and takes ownership of it. */
 static void succeed(struct exchange *exchange, json_t *result)
 {
     exchange->response->type = HTTP_TYPE_JSON;
@@ -172,7 +179,8 @@ static const char *list_nameservers(struct exchange *exchange)
     return exchange->nameservers;
 }
 
-/* Each request gets a client of its own, so users never share a connection. */
+/* Waits for a turn to run, and creates a libraftmq client. Each request gets its own client, so
+ * users never share a connection. */
 static bool connect_cluster(struct exchange *exchange, uint32_t timeout_ms)
 {
     struct api *api = exchange->api;
@@ -186,7 +194,8 @@ static bool connect_cluster(struct exchange *exchange, uint32_t timeout_ms)
         .tls_certificate_file = tls.certificate_file,
         .tls_key_file = tls.key_file,
         .tls_verify_host = tls.verify_host,
-        .access_key = exchange->login.user.text, // Never NULL, which would read the environment.
+        // Never NULL, because libraftmq would then take credentials from the environment.
+        .access_key = exchange->login.user.text,
         .secret_key = exchange->login.password.text,
     };
     struct raftmq_client *client;
@@ -287,7 +296,7 @@ static bool find_credentials(struct exchange *exchange)
     return found;
 }
 
-/* The first broker group that responds decides. */
+/* Checks the user's credentials with the cluster. The first broker group that responds decides. */
 static bool authenticate(struct exchange *exchange)
 {
     struct cli quiet = exchange->cli;
@@ -326,7 +335,7 @@ static void describe_session(struct exchange *exchange)
                       "restricted", restricted));
 }
 
-/* An empty token deletes the cookie. */
+/* Ends the request's session, and sets the cookie to `token`. An empty token deletes the cookie. */
 static void replace_session(struct exchange *exchange, const char *token)
 {
     struct api *api = exchange->api;
@@ -382,7 +391,8 @@ static bool admit(struct exchange *exchange, const struct endpoint *endpoint)
 static void audit(const struct exchange *exchange)
 {
     static const char *const unlogged[] = {"body", "keys", "tag", "property", "secret", "password"};
-    for (size_t i = 0; i < OUTPUT_COUNT(unlogged); i++) { // Logs hold no messages or secrets.
+    // Keep message contents and secrets out of the log.
+    for (size_t i = 0; i < OUTPUT_COUNT(unlogged); i++) {
         json_object_del(exchange->parameters, unlogged[i]);
     }
     char *parameters = json_dumps(exchange->parameters, JSON_COMPACT | JSON_ENSURE_ASCII);

@@ -16,18 +16,21 @@
 struct api {
     const struct settings *settings;
     const struct log *log;
-    char cookie[32]; /* Its name. Browsers share cookies between the ports of a host. */
+    /* The session cookie's name. It includes the node id, because browsers share cookies between
+     * the ports of a host. */
+    char cookie[32];
     struct api_turns turns;
     struct sessions sessions;
     pthread_mutex_t logins_lock;
-    struct login_throttle logins; /* By address and user. */
+    /* Limits failed logins for each pair of client address and user. */
+    struct login_throttle logins;
 };
 
-/* Borrows settings and log for life. */
+/* Borrows `settings` and `log` until api_close(). */
 void api_init(struct api *api, const struct settings *settings, const struct log *log);
 void api_close(struct api *api);
 
-/* The path begins with API_PREFIX. Blocks while the cluster responds. */
+/* Serves a request whose path begins with API_PREFIX. Blocks while it waits for the cluster. */
 void api_serve(struct api *api, const struct http_request *request, struct http_response *response);
 
 #endif

@@ -15,7 +15,8 @@ static const struct tally running_max = {.all = TURNS_RUNNING_MAX,
                                          .of_user = TURNS_RUNNING_MAX - 1,
                                          .searches_of_user = TURNS_RUNNING_MAX - 2};
 
-/* Far below HTTP_CONNECTIONS_MAX, so probes always get through. */
+/* The most requests that may be running or waiting. This is far below HTTP_CONNECTIONS_MAX, so that
+ * health checks always get through. */
 static const struct tally line_max = {
     .all = 36, .searches = 28, .of_user = TURNS_OF_USER_MAX, .searches_of_user = 16};
 

@@ -1,5 +1,6 @@
-/* Which API requests run, and which wait. Searches never take the last place, and no user takes
- * them all. Among the requests that may run, the oldest goes first. Any thread. */
+/* Limits how many API requests run at once; a turn is one request's place in the line. Message
+ * searches never take the last running slot, and no user takes all slots. Among the requests that
+ * may run, the oldest goes first. Any thread. */
 #ifndef BROKER_HTTP_API_TURNS_H
 #define BROKER_HTTP_API_TURNS_H
 
@@ -12,12 +13,13 @@
 
 enum {
     TURNS_RUNNING_MAX = 4,
-    TURNS_OF_USER_MAX = 20, /* Running or waiting. */
+    TURNS_OF_USER_MAX = 20, /* The most requests of one user, running or waiting. */
 };
 
-/* Embedded by its owner, who sets the first two fields and keeps it until it has ended. */
+/* The owner embeds this struct, sets its first two fields, and keeps it until the turn has
+ * ended. */
 struct api_turn {
-    const char *user; /* Without access control, the client's address. */
+    const char *user; /* The user's name or, without access control, the client's address. */
     bool searches;
     bool running;     /* private */
     struct list link; /* private */
@@ -32,7 +34,8 @@ struct api_turns {
 void api_turns_init(struct api_turns *turns);
 void api_turns_close(struct api_turns *turns);
 
-/* Blocks for at most wait_ms. After true, call api_turn_end(). */
+/* Waits up to `wait_ms` for permission to run. If it returns true, call api_turn_end()
+ * afterwards. */
 WARN_UNUSED bool api_turn_take(struct api_turns *turns, struct api_turn *turn, uint32_t wait_ms);
 void api_turn_end(struct api_turns *turns, struct api_turn *turn);
 

@@ -9,7 +9,7 @@ struct asset {
     struct slice content;
 };
 
-/* Ended by one without a path. */
+/* The array ends with an entry whose path is NULL. */
 extern const struct asset assets[];
 
 #endif

@@ -101,7 +101,7 @@ struct page {
     int64_t skip;
     int64_t limit;
     const char *filter;
-    const char *sort; /* NULL: by name. */
+    const char *sort; /* The member to sort by; NULL keeps the command's order, which is by name. */
 };
 
 static const struct cli_flag page_flags[] = {
@@ -118,7 +118,7 @@ struct invocation {
     const struct endpoint *endpoint;
     const struct cli_command *command;
     _Alignas(max_align_t) char options[CLI_OPTIONS_MAX];
-    char *arguments[ENDPOINT_ARGUMENTS_MAX + 1]; /* Owned. */
+    char *arguments[ENDPOINT_ARGUMENTS_MAX + 1]; /* The strings are owned by this struct. */
     struct page page;
 };
 
@@ -169,7 +169,8 @@ static bool bind_flag(struct cli *cli, struct invocation *call, const char *name
     const struct cli_flag *found = flag_find(call->command->flags, name);
     ASSERT(found != NULL);
     struct cli_flag flag = *found;
-    if (strcmp(name, "max") == 0) { // The result is held in the broker's memory.
+    // Cap the number of rows, because the whole result is held in the broker's memory.
+    if (strcmp(name, "max") == 0) {
         flag.max = call->endpoint->kind == ENDPOINT_MESSAGES ? MESSAGES_MAX : ROWS_MAX;
     }
     bool on = true;
@@ -228,7 +229,8 @@ static enum cli_exit bind_all(struct cli *cli, struct invocation *call, json_t *
         memcpy(call->options, call->command->defaults, call->command->options_size);
     }
     if (index_of(call->endpoint->flags, ENDPOINT_FLAGS_MAX, "max") >= 0) {
-        bind_flag(cli, call, "max", "100"); // Some commands have no limit by default.
+        // Set a default, because some commands have no limit of their own.
+        bind_flag(cli, call, "max", "100");
     }
     if (call->endpoint->forced != NULL) {
         bind_flag(cli, call, call->endpoint->forced, "true");
@@ -252,7 +254,7 @@ static enum cli_exit bind_all(struct cli *cli, struct invocation *call, json_t *
 }
 
 struct ranked {
-    double figure; /* -1 if the item lacks it. */
+    double figure; /* The item's value of the sort key; -1 if the item lacks it. */
     size_t index;
 };
 
@@ -264,7 +266,8 @@ static int compare_ranked(const void *left, const void *right)
     return order != 0 ? order : (a->index > b->index) - (a->index < b->index);
 }
 
-/* A new array of the items that match the filter: the highest figure first, else as they are. */
+/* Returns a new array of the items that match the filter. With a sort key the highest value comes
+ * first; otherwise the order is kept. */
 static json_t *select_items(const json_t *items, const char *key, const struct page *page)
 {
     struct ranked *ranks = mem_alloc((json_array_size(items) + 1) * sizeof *ranks);
@@ -304,7 +307,8 @@ static json_t *result_of(const struct invocation *call, json_t *outputs)
     return json_pack("{s:I, s:o}", "total", total, "items", items);
 }
 
-/* A change of the cluster gives its reasons in its plan, which an error response lacks. */
+/* Adds the plan's blockers to the error text. A rejected cluster change gives its reasons only in
+ * its plan, which an error response does not include. */
 static void tell_blockers(struct cli *cli, const json_t *plan)
 {
     size_t i;
@@ -334,13 +338,15 @@ enum cli_exit endpoint_run(const struct endpoint *endpoint, struct cli *cli, jso
         code = (cli->dry_run ? call.command->preview : call.command->run)(cli, call.options,
                                                                           call.arguments);
     }
-    bool streamed = endpoint->streams && code == CLI_OK; // Possibly no row.
+    // A streaming command can succeed without printing any row.
+    bool streamed = endpoint->streams && code == CLI_OK;
     code = cli_conclude(cli, code);
     bool reads = endpoint->kind != ENDPOINT_ACTION || cli->dry_run;
     bool partial = code == CLI_UNREACHABLE && json_object_size(cli->missing) > 0 &&
                    (streamed || json_array_size(cli->results) > 0);
     if ((code == CLI_DEGRADED || partial) && reads && !cli->denied) {
-        code = CLI_OK; // The result says what is degraded or missing.
+        // Treat a partial read as a success; the result says what is degraded or missing.
+        code = CLI_OK;
     }
     if (code == CLI_FAILED) {
         tell_blockers(cli, json_array_get(cli->results, 0));

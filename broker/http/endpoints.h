@@ -15,20 +15,28 @@ struct endpoint {
     const struct cli_command *commands;
     const char *verb;
     enum endpoint_kind kind;
-    const char *arguments[ENDPOINT_ARGUMENTS_MAX]; /* Parameter names, in the command's order. */
-    const char *flags[ENDPOINT_FLAGS_MAX]; /* Never one that waits, follows or reads a file. */
-    const char *forced;                    /* A switch that is always on. */
-    const char
-        *named_by;  /* If set, `filter` searches this member of the items, and `sort` works. */
-    bool needs_all; /* Optional arguments too: without one, it would read standard input. */
-    bool streams;   /* The command outputs an object per row. */
+    /* The names of the parameters that become the command's arguments, in order. */
+    const char *arguments[ENDPOINT_ARGUMENTS_MAX];
+    /* The command's flags that the API exposes. Never list a flag that waits, follows or reads a
+     * file. */
+    const char *flags[ENDPOINT_FLAGS_MAX];
+    /* The name of a switch that the API always passes to the command; or NULL. */
+    const char *forced;
+    /* The member that names each item of the result. If set, the parameter `filter` searches it,
+     * and `sort` is allowed. */
+    const char *named_by;
+    /* Optional arguments are required too, because without them the command would read standard
+     * input. */
+    bool needs_all;
+    bool streams; /* The command outputs an object per row. */
 };
 
-/* By "NOUN/VERB", or "NOUN" without a verb; NULL if there is none. */
+/* Looks an endpoint up by "NOUN/VERB", or by "NOUN" if it has no verb. Returns NULL if there is
+ * none. */
 const struct endpoint *endpoint_find(const char *path);
 
-/* `cli` must have a client. Borrows parameters, an object of strings. On CLI_OK, *result is a new
- * object; otherwise the reason went to cli->err. */
+/* `cli` must have a client. Borrows `parameters`, a JSON object of strings. On CLI_OK, *result is a
+ * new object; otherwise the reason was written to cli->err. */
 enum cli_exit endpoint_run(const struct endpoint *endpoint, struct cli *cli, json_t *parameters,
                            json_t **result);
 

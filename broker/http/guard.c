@@ -26,7 +26,8 @@ enum status guard_check(const struct settings *settings)
     return STATUS_OK;
 }
 
-/* The Host header without port and brackets. host_parse() would intern what a client sends. */
+/* Extracts the Host header without its port and brackets. It avoids host_parse(), which would keep
+ * every name that a client sends in memory. */
 static void host_name(const struct http_request *request, char name[HOST_TEXT_SIZE])
 {
     const char *host = http_header(request, "Host");
@@ -88,7 +89,8 @@ bool guard_origin(const struct http_request *request, struct http_response *resp
     if (!same_origin(request)) {
         return http_fail(response, HTTP_FORBIDDEN, "cross-origin requests are not allowed");
     }
-    // A browser sends this type to another origin only after a preflight, which is never granted.
+    // Require JSON for a POST. A browser sends that type to another origin only after a preflight
+    // request, which is never granted.
     if (request->post &&
         (type == NULL || strncasecmp(type, HTTP_TYPE_JSON, strlen(HTTP_TYPE_JSON)) != 0 ||
          strchr("; ", type[strlen(HTTP_TYPE_JSON)]) == NULL)) {

@@ -6,17 +6,19 @@
 #include "broker/core/config/settings.h"
 #include "common/http/server.h"
 
-/* Validate httpAllowedHosts. Errors: STATUS_INVALID_ARGUMENT  logged. */
+/* Validates httpAllowedHosts. Errors (logged): STATUS_INVALID_ARGUMENT. */
 WARN_UNUSED enum status guard_check(const struct settings *settings);
 
-/* Against DNS rebinding: the Host header must be an IP address or a name of this node. */
+/* Prevents DNS rebinding: the Host header must be an IP address or a name of this node. */
 bool guard_host(const struct settings *settings, const struct http_request *request,
                 struct http_response *response);
 
-/* Against cross-site request forgery. */
+/* Prevents cross-site request forgery: rejects cross-origin requests, and a POST that is not
+ * JSON. */
 bool guard_origin(const struct http_request *request, struct http_response *response);
 
-/* Does the request come from this host, and not through a proxy? Always, with httpRemoteAccess. */
+/* Returns true if the request comes from this host and not through a proxy, or if httpRemoteAccess
+ * is set. */
 bool guard_trusts(const struct settings *settings, const struct http_request *request);
 
 #endif

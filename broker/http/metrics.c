@@ -10,8 +10,9 @@
 /* The type of a field of struct group_sample. */
 enum shape { NUMBER, FLAG, IS_NULL, MILLISECONDS, HISTOGRAM };
 
-/* Which replicas report a family. Replicated gauges come from the leader, so they can be summed. */
-enum scope { ALWAYS, OPEN, LEADER, ARCHIVE, ARCHIVE_LEADER /* These two need an archive. */ };
+/* Which replicas report a metric family. Replicated gauges come only from the leader, so they can
+ * be summed. The two ARCHIVE scopes apply only if an archive is configured. */
+enum scope { ALWAYS, OPEN, LEADER, ARCHIVE, ARCHIVE_LEADER };
 
 static const struct family {
     const char *name;
@@ -177,13 +178,16 @@ static const struct named_family {
 struct scrape {
     struct prometheus writer;
     struct readings *readings;
-    size_t node_labels; /* Size of the labels that all samples have. */
+    /* The length of the node's labels, which begin the labels of every sample. */
+    size_t node_labels;
     struct node_view *view;
-    size_t group_count; /* Broker groups; the metadata group follows them in the plan. */
+    /* The number of broker groups. In view->plan, the metadata group comes after them. */
+    size_t group_count;
     struct group_sample *samples;
 };
 
-/* Sets the labels of a group. RocketMQ's node_id is the broker name. Returns their size. */
+/* Sets the writer's labels to those of a broker group, and returns their length. As in RocketMQ,
+ * the label node_id is the broker name. */
 static size_t select_group(struct scrape *scrape, size_t group)
 {
     scrape->writer.labels.size = scrape->node_labels;
@@ -237,7 +241,7 @@ static void put_family(struct scrape *scrape, const struct family *family)
     } else {
         prometheus_family(&scrape->writer, family->name, family->help);
     }
-    // The metadata group has a backup like any other.
+    // The archive's metrics include the metadata group, which is backed up like any other group.
     size_t count = family->scope >= ARCHIVE ? scrape->view->plan.count : scrape->group_count;
     for (size_t i = 0; i < count; i++) {
         const struct group_sample *sample = &scrape->samples[i];

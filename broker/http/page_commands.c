@@ -8,7 +8,8 @@
 
 enum { SECRET_SIZE_MIN = 32 };
 
-/* The first broker group that responds decides, as for the login. */
+/* Shows the user's rights on a resource. As for the login, the first broker group that responds
+ * decides. */
 static enum cli_exit run_rights(struct cli *cli, const void *options, char **arguments)
 {
     (void)options;
@@ -37,7 +38,8 @@ static enum cli_exit run_rights(struct cli *cli, const void *options, char **arg
     return code;
 }
 
-/* The caller makes the secret, so it can repeat a request that has reached only some groups. */
+/* Creates a user. The caller supplies the secret, so that it can repeat a request that has reached
+ * only some broker groups. */
 static enum cli_exit run_create(struct cli *cli, const void *options, char **arguments)
 {
     (void)options;
@@ -61,7 +63,8 @@ static enum cli_exit run_download(struct cli *cli, const void *options, char **a
     struct queued_message found;
     enum cli_exit code = queued_message_read(cli, arguments[0], arguments[1], &found);
     if (code == CLI_OK) {
-        cli->body_max = SIZE_MAX; // A frame and the decompression have their own limits.
+        // Return the whole body; the frame size and the decompression limit still bound it.
+        cli->body_max = SIZE_MAX;
         json_t *message = message_json_for(cli, &found.message);
         json_object_set_new(message, "broker", json_slice(found.queue.broker->name));
         output_json(cli, message);

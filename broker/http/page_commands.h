@@ -1,5 +1,5 @@
-/* Commands that only the console's pages need: a user's own rights, a user whose secret is no file,
- * and a message with its whole body. */
+/* Commands that only the console's pages need: showing a user's own rights, creating a user with a
+ * secret that is not read from a file, and downloading a message with its whole body. */
 #ifndef BROKER_HTTP_PAGE_COMMANDS_H
 #define BROKER_HTTP_PAGE_COMMANDS_H
 

@@ -1,4 +1,5 @@
-/* The latest figures that each group has published. Any thread. The lock is among readers only. */
+/* Gives HTTP threads the latest statistics that each group has published. Any thread. The lock is
+ * only among readers, so it never blocks a group. */
 #ifndef BROKER_HTTP_READINGS_H
 #define BROKER_HTTP_READINGS_H
 
@@ -11,7 +12,7 @@
 
 struct readings {
     const struct settings *settings;
-    uint64_t started_ms; /* Wall clock. */
+    uint64_t started_ms; /* When the HTTP service started, by the wall clock. */
     struct node_board *board;
     struct gateway_stats gateway;
     struct mirror_stats mirrors;
@@ -22,15 +23,15 @@ void readings_init(struct readings *readings, const struct settings *settings,
                    struct node_board *board);
 void readings_close(struct readings *readings);
 
-/* The node's newest view; the caller releases it. */
+/* Returns the newest view of the node's replicas. The caller must release it. */
 struct node_view *readings_view(struct readings *readings);
 
-/* Copy the sample of view->plan.replicas[replica]. A silent group is not ready and does not lead.
- */
+/* Copies the latest sample of view->plan.replicas[replica]. A group that has stopped publishing is
+ * reported as not ready and not leading. */
 void readings_sample(struct readings *readings, const struct node_view *view, size_t replica,
                      struct group_sample *out);
 
-/* Append one of its packed tables. */
+/* Appends the replica's packed table of counters for `meter` to `out`. */
 void readings_series(struct readings *readings, const struct node_view *view, size_t replica,
                      enum meter meter, struct buf *out);
 

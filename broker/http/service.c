@@ -14,7 +14,7 @@ struct http_service {
     struct api api;
 };
 
-/* `name` selects one group; NULL means all. */
+/* Serves /readyz. `name` selects one broker group; NULL means all. */
 static void serve_readiness(struct readings *readings, const char *name,
                             struct http_response *response)
 {
@@ -27,7 +27,8 @@ static void serve_readiness(struct readings *readings, const char *name,
             readings_sample(readings, view, i, &sample);
             buf_printf(&response->body, "%s: %s\n", group,
                        sample.unready == NULL ? "ok" : sample.unready);
-            // A move must not take the node's other groups out of service.
+            // A replica that is being moved does not make the whole node unready, which would take
+            // its other groups out of service.
             bool counts = name != NULL || !replica->transient;
             response->code = sample.unready != NULL && counts ? HTTP_UNAVAILABLE : response->code;
         }
@@ -63,7 +64,8 @@ static void serve_asset(const char *path, struct http_response *response)
     buf_put_slice(&response->body, asset->content);
 }
 
-/* Probes and scrapers use whatever name their discovery yields, so they bypass the Host check. */
+/* Routes an HTTP request. Health checks and /metrics bypass the Host check, because their callers
+ * use whatever name their service discovery yields. */
 static void handle(void *context, const struct http_request *request,
                    struct http_response *response)
 {
@@ -115,8 +117,10 @@ enum status http_service_check(const struct settings *settings, const struct log
 
 uint64_t http_service_descriptors(const struct settings *settings)
 {
-    enum { CLIENT_FIXED = 12 };     // A client's event loop and nameserver connections.
-    enum { REPLICAS_GUESSED = 36 }; // For a node that joins.
+    // The descriptors of a client's event loop and nameserver connections.
+    enum { CLIENT_FIXED = 12 };
+    // The assumed number of replicas if the settings list no groups, as on a node that joins.
+    enum { REPLICAS_GUESSED = 36 };
     uint64_t per_command = CLIENT_FIXED;
     for (size_t i = 0; i < settings->listed_count; i++) {
         per_command += node_set_count(&settings->listed[i].members);

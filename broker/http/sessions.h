@@ -15,7 +15,7 @@ enum {
 };
 
 struct login {
-    struct name user; /* Empty: nobody. */
+    struct name user; /* Empty if no user is logged in. */
     struct name password;
 };
 
@@ -23,7 +23,8 @@ struct sessions {
     pthread_mutex_t lock;
     struct session {
         char token[SESSION_TOKEN_SIZE];
-        uint64_t expires_ms; /* Monotonic, as are all times here. 0: the slot is free. */
+        /* On the monotonic clock, like all times in this file. 0 means that the slot is free. */
+        uint64_t expires_ms;
         struct login login;
     } slots[SESSIONS_MAX];
 };
@@ -31,11 +32,12 @@ struct sessions {
 void sessions_init(struct sessions *sessions);
 void sessions_close(struct sessions *sessions);
 
-/* At a limit, the oldest session (of this user, or of all) ends. */
+/* Starts a session, and writes its new token. At the per-user or the total limit, the oldest
+ * session under that limit ends. */
 void sessions_begin(struct sessions *sessions, const struct login *login, uint64_t now_ms,
                     char token[SESSION_TOKEN_SIZE]);
 
-/* Both accept any token, including NULL. */
+/* These two functions accept any token, including NULL. */
 bool sessions_find(struct sessions *sessions, const char *token, uint64_t now_ms,
                    struct login *login);
 void sessions_end(struct sessions *sessions, const char *token);

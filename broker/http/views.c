@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-/* The record with its operations as `operation list` shows them. */
+/* Outputs the cluster record's status, with its operations as `operation list` shows them. */
 static enum cli_exit run_record(struct cli *cli, const void *opaque, char **arguments)
 {
     (void)arguments;
@@ -39,13 +39,14 @@ struct point {
     json_int_t stored;
     json_int_t delivered;
     json_int_t commits[LATENCY_BOUNDS + 1];
-    /* Of the broker group that is being read. Each of its replicas counts the same messages. */
+    /* The source of `group_stored`, the message count of the broker group that is being read. All
+     * of its replicas count the same messages, so only one count is used. */
     enum { STORED_UNKNOWN, STORED_BY_FOLLOWER, STORED_BY_LEADER } source;
     json_int_t group_stored;
 };
 
 struct history {
-    json_int_t first; /* The number of the first slot. */
+    json_int_t first; /* The number of the first time slot, counted from the epoch. */
     struct point points[TIMELINE_SLOTS];
 };
 
@@ -63,7 +64,8 @@ static void add_slot(struct history *history, const json_t *slot)
         point->commits[i] +=
             json_integer_value(json_array_get(json_object_get(slot, "commitLatency"), i));
     }
-    // A follower that catches up counts old messages, so the lowest count is the best.
+    // Prefer the leader's count, and otherwise the lowest, because a follower that catches up also
+    // counts old messages.
     bool led = json_is_true(json_object_get(slot, "led"));
     if (led || point->source == STORED_UNKNOWN ||
         (point->source == STORED_BY_FOLLOWER && stored < point->group_stored)) {
@@ -72,7 +74,8 @@ static void add_slot(struct history *history, const json_t *slot)
     }
 }
 
-/* True if a replica responded. */
+/* Adds the timelines of a broker group's replicas to the history. Returns true if any replica
+ * responded. */
 static bool add_group(struct cli *cli, struct history *history, const struct broker_data *group)
 {
     bool any = false;

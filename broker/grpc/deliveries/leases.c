@@ -6,7 +6,8 @@
 #include <stdlib.h>
 
 enum {
-    RENEW_PERIOD_MS = 10000, /* So a lease survives one failed renewal. */
+    /* A third of the invisible time, so that a lease survives one failed renewal. */
+    RENEW_PERIOD_MS = 10000,
     RENEW_TIMEOUT_MS = 5000,
     GRANT_PERIOD_MS = 1000,
     LEASE_AGE_MAX_MS = 3 * 3600 * 1000,
@@ -20,26 +21,28 @@ struct lease_key {
     uint64_t pop_ms;
 };
 
-/* A client's right to a topic and consumer group in one broker group. Renewals are sent with the
- * node's own rights, so it is checked separately for as long as it has leases. */
+/* A client's right to consume a topic as a consumer group, in one broker group. Renewals are sent
+ * with the node's own rights, so the gateway checks the client's right separately for as long as it
+ * has leases. */
 struct grant {
     struct map_node node;
     struct list in_gateway;
     struct list leases;
-    struct leases *owner; /* NULL: it has ended during a check. */
+    struct leases *owner; /* NULL if the grant ended while a check was under way. */
     bool checking;
     uint64_t check_ms;
     struct lease_holder holder;
-    struct arena arena; /* The key and the holder's texts. */
+    struct arena arena; /* Holds the map key and the holder's credentials. */
 };
 
 struct lease {
-    struct grant *grant; /* NULL without access control. */
+    /* The access right that the lease depends on; NULL without access control. */
+    struct grant *grant;
     struct list in_grant;
     struct map_node node;
     struct lease_key key;
     struct list in_gateway;
-    struct leases *owner; /* NULL: it has ended during a renewal. */
+    struct leases *owner; /* NULL if the lease ended while a renewal was under way. */
     int32_t stream_id;
     bool renewing;
     uint64_t renew_ms;
@@ -74,7 +77,8 @@ static void schedule_check(struct gateway *gateway, struct grant *grant)
     list_append(&gateway->grants, &grant->in_gateway);
 }
 
-/* The key has the user but not the signature, which changes with every call. */
+/* Finds or creates the grant for a delivery. Its key includes the user but not the signature, which
+ * changes with every call. */
 static struct grant *grant_get(struct leases *leases, const struct receipt *receipt,
                                const struct lease_holder *holder)
 {
@@ -211,7 +215,7 @@ static void on_checked(void *context, enum status status, const struct command *
 {
     struct grant *grant = context;
     bool denied = status == STATUS_OK && response_status(response) == STATUS_DENIED;
-    // The grant outlives its last lease here, because it is being checked.
+    // Ending the last lease does not free the grant here, because `checking` is still set.
     for (struct list *at = grant->leases.next; denied && at != &grant->leases;) {
         struct lease *lease = CONTAINER_OF(at, struct lease, in_grant);
         at = at->next;

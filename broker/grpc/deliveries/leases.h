@@ -1,5 +1,7 @@
-/* Auto-renew: keeps a push consumer's messages invisible while it is connected. Losing a lease
- * only ends the renewals; the handle stays valid. Gateway thread. */
+/* A gRPC push consumer expects the server to keep its messages invisible while it works on them. So
+ * the gateway holds a lease for each delivered message, and renews the invisible time while the
+ * consumer is connected. Losing a lease only ends the renewals; the receipt handle stays valid.
+ * Gateway thread. */
 #ifndef BROKER_GRPC_DELIVERIES_LEASES_H
 #define BROKER_GRPC_DELIVERIES_LEASES_H
 
@@ -8,15 +10,18 @@
 
 enum { LEASE_INVISIBLE_MS = 30000 };
 
-/* Those of one client. Its owner sets the pointers, and closes the maps after leases_drop(). */
+/* The leases of one client. The owner of this struct sets the pointers, and closes the maps after
+ * leases_drop(). */
 struct leases {
     struct gateway *gateway;
-    const struct discarded_streams *discarded; /* Borrowed while there are leases. */
+    /* The streams whose responses the client discarded. Borrowed while there are leases. */
+    const struct discarded_streams *discarded;
     struct map held;
     struct map grants;
 };
 
-/* How to ask whether the client may still consume. Borrows the link until leases_drop(). */
+/* The client's link and credentials, with which the gateway checks that it may still consume. The
+ * link is borrowed until leases_drop(). */
 struct lease_holder {
     struct link *link;
     struct slice authorization;
@@ -26,19 +31,22 @@ struct lease_holder {
 /* Whether the client must acknowledge messages before it gets more. */
 bool leases_full(const struct leases *leases);
 
-/* Copies. The message is returned as soon as the holder has lost its right to it. It is not
- * renewed if the client has discarded the stream that carried it. */
+/* Starts renewing a delivered message, and copies the arguments. The message is given back as soon
+ * as the holder loses its right to consume it. It is not renewed if the client has discarded the
+ * stream that carried it. */
 void lease_begin(struct leases *leases, const struct receipt *receipt,
                  const struct lease_holder *holder, int32_t stream_id);
-/* Harmless if there is no such lease. */
+/* Stops renewing the message. Does nothing if it has no lease. */
 void lease_end(struct leases *leases, const struct receipt *receipt);
 
-/* Stop renewing. The client may still acknowledge through another node. */
+/* Stops renewing all of the client's messages. The client may still acknowledge them through
+ * another node. */
 void leases_drop(struct leases *leases);
-/* The client has shut down: let other consumers have its messages. */
+/* Makes the client's messages visible to other consumers again. Call when the client has shut
+ * down. */
 void leases_return(struct leases *leases);
 
-/* Call about once a second. */
+/* Renews the leases that are due, and rechecks their holders' rights. Call about once a second. */
 void leases_renew(struct gateway *gateway);
 
 #endif

@@ -117,6 +117,7 @@ void receipt_release(const struct receipt *receipt)
 
 void receipt_set_aside(const struct receipt *receipt, struct slice origin)
 {
-    // Without a pause, or a client of both topics might always find it invisible.
+    // Make the message visible at once. After a delay, a client of both topics might always find it
+    // invisible.
     give_back(receipt, 0, true, origin);
 }

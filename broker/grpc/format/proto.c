@@ -7,7 +7,8 @@
 #include <stdio.h>
 
 enum {
-    /* A short property takes 10 bytes on the wire and about 200 while it is decoded. */
+    /* How much memory decoding may take for each byte on the wire. A short property takes 10 bytes
+     * on the wire and about 200 decoded. */
     EXPANSION_FACTOR = 24,
     EXPANSION_MIN = 1024 * 1024,
     EXPANSION_MAX = 8 * 1024 * 1024,
@@ -69,7 +70,8 @@ ProtobufCBinaryData proto_text(struct arena *arena, struct slice text)
 
 Pb__Time *proto_time(struct arena *arena, int64_t ms)
 {
-    // SDKs throw on a time outside the years 1 to 9999, and producers choose the born time.
+    // An out-of-range time becomes 0. SDKs throw on a time outside the years 1 to 9999, and a
+    // producer can set any born time.
     const int64_t latest_ms = 253402300799999;
     Pb__Time *time = PROTO_NEW(arena, time);
     if (ms > 0 && ms <= latest_ms) {

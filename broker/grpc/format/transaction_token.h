@@ -9,15 +9,16 @@ struct transaction_token {
     struct slice broker;
     int64_t position;
     int64_t half_offset;
-    /* It was handed out by a check. Not every SDK says so when it responds, and such a commit must
-     * claim the transaction in the other broker groups. */
+    /* The id was handed out by a check-back, so its commit must claim the transaction in the other
+     * broker groups. The id records this because not every SDK says so in its response. */
     bool from_check;
 };
 
 struct slice transaction_token_format(const struct transaction_token *token,
                                       struct slice message_id, struct arena *arena);
 
-/* False if the text is malformed or belongs to another message. Borrows from it. */
+/* Returns false if the text is malformed or belongs to another message. *token borrows from
+ * `text`. */
 bool transaction_token_parse(struct slice text, struct slice message_id,
                              struct transaction_token *token);
 

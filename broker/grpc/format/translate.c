@@ -14,7 +14,8 @@
 
 enum { MESSAGE_ID_MAX = 255 };
 
-/* Properties with a meaning to brokers or remoting clients. Users neither set nor see them. */
+/* Returns true for a property that has a meaning to brokers or remoting clients. gRPC applications
+ * can neither set nor see these as user properties. */
 static bool is_reserved(struct slice name)
 {
     static const char *const reserved[] = {
@@ -242,7 +243,7 @@ Pb__Status *translate_body(struct arena *arena, const Pb__Message *message, size
     if (message->system_properties->body_encoding != PB__ENCODING__GZIP) {
         return NULL;
     }
-    // The C++ SDK calls its zlib streams GZIP.
+    // Accept zlib as well as gzip, because the C++ SDK labels its zlib streams GZIP.
     struct buf zlib = {0};
     size_t size;
     enum status status = gzip_to_zlib(*body, *unpacked_left, &zlib, &size);
@@ -262,7 +263,8 @@ Pb__Status *translate_body(struct arena *arena, const Pb__Message *message, size
     return size > 0 ? NULL : proto_status(arena, PB__CODE__MESSAGE_BODY_EMPTY, "the body is empty");
 }
 
-/* MD5 in upper-case hex is the only checksum that all SDKs format alike. */
+/* Computes the body's digest as MD5 in upper-case hex, the only checksum that all SDKs format
+ * alike. */
 static Pb__Digest *digest_of(struct arena *arena, struct slice body)
 {
     uint8_t sum[EVP_MAX_MD_SIZE];
@@ -290,9 +292,12 @@ static bool set_body(struct arena *arena, const struct message *stored, size_t *
         if (status == STATUS_OK) {
             message->body = proto_bytes(arena_copy(arena, buf_slice(&body)));
         } else {
-            system->body_encoding = PB__ENCODING__GZIP; // Never pass it off as the content.
+            // Label the undecoded body as compressed, so that the consumer never takes it for the
+            // content.
+            system->body_encoding = PB__ENCODING__GZIP;
         }
-        // A failure may come at the very end, and then only the buffer shows the work.
+        // After a failure, charge the buffer's capacity, because decompression may have failed at
+        // the very end.
         size_t spent = status == STATUS_OK ? body.size : body.capacity;
         *unpack_left -= spent < size_max ? spent : size_max;
         buf_close(&body);
@@ -368,7 +373,8 @@ static void set_property(struct arena *arena, struct slice name, struct slice va
     }
 }
 
-/* A retried message appears under its original topic; a dead-letter message names that topic. */
+/* Sets the topic that the consumer sees. A retried message appears under its original topic; a
+ * dead-letter message names its original topic in a separate field. */
 static void set_topic(struct arena *arena, const struct message *stored, Pb__Message *message)
 {
     Pb__SystemProperties *system = message->system_properties;

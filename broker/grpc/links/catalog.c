@@ -10,7 +10,8 @@ enum {
     REFRESH_PERIOD_MS = 5000,
     REFRESH_TIMEOUT_MS = 1000,
     AVOID_MS = 3000,
-    /* Dropping a group moves FIFO keys, so an outage must not look like a removal. */
+    /* How long a group stays in use after the nameservers stop listing it. Dropping a group moves
+     * FIFO keys, so an outage must not look like a removal. */
     UNLISTED_MAX_MS = 3600 * 1000,
     LOOPBACK = 0x7F000001,
 };
@@ -40,7 +41,8 @@ static bool is_in_use(const struct catalog *catalog, const struct target *target
                : target->source != TARGET_UNLISTED;
 }
 
-/* Running calls rely on there being a group, so the last list stays if none is left. */
+/* Rebuilds catalog->groups. If no group is left, the previous list stays, because running calls
+ * rely on there being one. */
 static void list_groups(struct catalog *catalog)
 {
     size_t count = 0;
@@ -91,7 +93,8 @@ void catalog_init(struct catalog *catalog, const struct gateway_ports *ports,
     list_groups(catalog);
 }
 
-/* The replicas that clients should use: not one that is still copying or is about to stop. */
+/* Returns the replicas that clients should use. During a move, that excludes the replica that is
+ * still resyncing or is about to stop. */
 static struct node_set serving_replicas(const struct topology *topology,
                                         const struct topology_group *group)
 {
@@ -146,7 +149,8 @@ static void locate(const struct settings *settings, const struct topology *topol
     }
 }
 
-/* A group that was taken out of `groups` stays active in the topology and runs nowhere. */
+/* Returns false for a group that has no replicas or was taken out of the `groups` setting. The
+ * latter stays active in the topology, but runs nowhere. */
 static bool is_meant_to_run(const struct settings *settings, const struct topology_group *group)
 {
     bool meant = node_set_count(&group->placed) > 0 || settings->listed_count == 0;
@@ -285,7 +289,8 @@ struct target *catalog_any(const struct catalog *catalog)
     ASSERT(catalog->count > 0);
     for (size_t i = 0; i < catalog->count; i++) {
         struct target *target = catalog->groups[i];
-        // A group that only a nameserver lists may belong to another deployment, with other users.
+        // Rank a group that only a nameserver lists last: it may belong to another deployment, with
+        // other users.
         int rank = 4 * (target->source != TARGET_BY_NAMESERVER) + 2 * !target_avoided(target) +
                    target->local;
         if (rank > best_rank) {

@@ -1,32 +1,38 @@
-/* The broker groups of the cluster: those of the topology, this node's own, and those that a
- * nameserver lists.
- * Gateway thread. */
+/* The gateway must reach every broker group, including those with no replica on this node. The
+ * catalog lists the groups and their addresses, from three sources: the topology, this node's
+ * settings, and a nameserver. Gateway thread. */
 #ifndef BROKER_GRPC_LINKS_CATALOG_H
 #define BROKER_GRPC_LINKS_CATALOG_H
 
 #include "broker/core/config/settings.h"
 #include "broker/grpc/links/link.h"
 
-/* Groups that are retired while the gateway runs keep their place. */
+/* The most broker groups that a catalog can know. A group that is retired while the gateway runs
+ * keeps its slot. */
 enum { TARGETS_MAX = 256 };
 
-/* Who says whether a group is in use, and where it is. */
+/* The source that decides whether a broker group is in use, and which addresses it has. */
 enum target_source {
     TARGET_BY_NAMESERVER,
     TARGET_CONFIGURED,
     TARGET_RECORDED,
-    TARGET_UNLISTED, /* By the topology: it serves only receipts and tokens that name it. */
+    /* The topology no longer lists the group. It serves only receipt handles and transaction ids
+     * that name it. */
+    TARGET_UNLISTED,
 };
 
-/* A broker group, or the nameservers. It lives as long as the gateway. */
+/* A destination of the gateway's requests: one broker group, or the nameservers. It lives as long
+ * as the gateway. */
 struct target {
     struct name name;
-    size_t index; /* In catalog.known. */
-    bool local;   /* This node has a replica, which is the first address. */
+    size_t index; /* The target's index in catalog.known. */
+    bool local;   /* This node has a replica of the group, and its address comes first. */
     enum target_source source;
     struct link_addresses addresses;
-    uint64_t listed_ms;      /* When a nameserver last listed it. */
-    uint64_t avoid_until_ms; /* It failed: prefer other groups where there is a choice. */
+    uint64_t listed_ms; /* When a nameserver last listed the group. */
+    /* The group failed recently. Until this time, other groups are preferred where there is a
+     * choice. */
+    uint64_t avoid_until_ms;
     struct link link;
 };
 
@@ -37,26 +43,28 @@ struct catalog {
     size_t known_count;
     struct target *known[TARGETS_MAX];
     size_t count;
-    struct target *groups[TARGETS_MAX]; /* Those still in the cluster, sorted by name. */
+    /* The known groups that are still in the cluster, sorted by name. */
+    struct target *groups[TARGETS_MAX];
     uint64_t refresh_ms;
     size_t failures;
-    bool ready; /* There is a group, and a nameserver has responded or all have been tried. */
-    bool asked; /* The second of these. */
+    bool ready; /* Calls can be served: at least one group is known, and `asked` is set. */
+    bool asked; /* A nameserver has responded, or all of them have been tried. */
 };
 
-/* Borrows ports and settings for life. The catalog must be zeroed, and must not move. */
+/* Borrows `ports` and `settings` for the catalog's lifetime. The catalog must be zeroed, and must
+ * not move. */
 void catalog_init(struct catalog *catalog, const struct gateway_ports *ports,
                   const struct settings *settings);
-/* Take the groups and their replicas from a topology, which it borrows until it returns. */
+/* Updates the groups and their replicas from `topology`, which is borrowed only during the call. */
 void catalog_follow(struct catalog *catalog, const struct topology *topology);
-/* Ask a nameserver, if that is due. */
+/* Asks a nameserver for the cluster's broker groups, if a refresh is due. */
 void catalog_refresh(struct catalog *catalog);
 void catalog_disconnect(struct catalog *catalog);
 void catalog_close(struct catalog *catalog);
 
 /* NULL if there is no such group. */
 struct target *catalog_find(const struct catalog *catalog, struct slice name);
-/* A group for a request that any can serve. The catalog is ready. */
+/* Chooses a broker group for a request that any group can serve. The catalog must be ready. */
 struct target *catalog_any(const struct catalog *catalog);
 
 void target_avoid(struct target *target);

@@ -4,7 +4,8 @@
 /* After losing a connection that lasted this long, start again with the preferred address. */
 enum { STABLE_MS = 30000 };
 
-/* Gives up the node's rights, so no request of a client may precede it. */
+/* Sends GATEWAY_HELLO, which names the client and gives up the node's rights. It must precede every
+ * request of the client. */
 static bool introduce_client(struct link *link)
 {
     struct draft hello;
@@ -29,7 +30,8 @@ static void dial(struct link *link)
     }
 }
 
-/* So that no request is on its way to a moved replica when that stops. */
+/* Stops sending to an address that has left the list, so that no request is on its way to a moved
+ * replica when that replica stops. */
 static void leave_unlisted_address(struct link *link)
 {
     const struct link_addresses *addresses = link->addresses;

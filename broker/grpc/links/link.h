@@ -9,38 +9,42 @@
 
 enum { LINK_ADDRESSES_MAX = NAMESERVERS_MAX };
 
-/* The preferred one comes first. */
+/* The addresses that a link may dial, with the preferred one first. */
 struct link_addresses {
     size_t count;
     struct host hosts[LINK_ADDRESSES_MAX];
 };
 
-/* Its owner sets the first four fields. It borrows what they point to for life. */
+/* The owner of a link sets the first four fields. The link borrows what they point to for its
+ * lifetime. */
 struct link {
     const struct gateway_ports *ports;
     const struct link_addresses *addresses;
-    const struct host *client; /* NULL: the gateway's own link, which has a node's rights. */
-    void (*on_request)(struct link *link, const struct command *request); /* May be NULL. */
+    /* The address of the client that the link acts for. NULL for the gateway's own link, which has
+     * a node's rights. */
+    const struct host *client;
+    /* Handles a request from the server. May be NULL. */
+    void (*on_request)(struct link *link, const struct command *request);
     bool closed;
     void *remote;
-    struct host host; /* Of `remote`. */
-    /* A connection to an address that has left the list. It carries only the responses that are
+    struct host host; /* The address that `remote` is connected to. */
+    /* The previous connection, whose address has left the list. It carries only the responses still
      * due, until its peer stops. */
     void *former;
     size_t attempt;
     uint64_t dialed_ms;
 };
 
-/* `done` is called exactly once; from within this call, with STATUS_CONNECT_FAILED, if nothing
- * can be sent. */
+/* `done` is called exactly once. If nothing can be sent, it is called before this function returns,
+ * with STATUS_CONNECT_FAILED. */
 void link_request(struct link *link, struct draft *draft, uint64_t timeout_ms, link_cb *done,
                   void *context);
-/* Oneway, best effort. */
+/* Sends a one-way request, with no guarantee that it arrives. */
 void link_notify(struct link *link, struct draft *draft);
-/* For good: pending requests fail later, and new ones at once. */
+/* Closes the link permanently. Pending requests fail later, and new ones fail at once. */
 void link_disconnect(struct link *link);
 
-/* Events of the connection. */
+/* The implementation of ports.h calls these functions to report events on a link's connection. */
 void link_on_request(struct link *link, const struct command *request);
 void link_on_lost(struct link *link);
 void link_on_former_lost(struct link *link);

@@ -8,11 +8,12 @@
 
 #include <stdlib.h>
 
-/* Bytes, besides the last message. Only decompression gets a batch this large. */
+/* The most body bytes in a response, not counting its last message. Only decompression makes a
+ * batch this large. */
 enum { RESPONSE_SIZE_MAX = 16 * 1024 * 1024 };
 
-/* The messages in a response that the client has yet to be sent. An SDK discards all of them if
- * the response breaks off. */
+/* The messages of a response that has not been fully sent yet. An SDK discards all of them if the
+ * response breaks off. */
 struct parcel {
     struct call_cargo cargo;
     struct session *session;
@@ -22,8 +23,9 @@ struct parcel {
     struct receipt receipts[RECEIVE_BATCH_MAX];
 };
 
-/* The client may be unable to take a message, for its size or for its deadline, and the same batch
- * would come for ever. So it gets single messages next. True if it has failed on one of those. */
+/* Records that a response broke off, and limits the client's next receives to one message.
+ * Otherwise a message that it cannot take, for its size or the deadline, would bring the same batch
+ * forever. Returns true if a response broke off before, and this one had a single message. */
 static bool note_break(const struct parcel *parcel)
 {
     struct receive_memory *source =
@@ -89,14 +91,16 @@ static void write_message(struct call *call, struct parcel *parcel, Pb__Message 
     }
 }
 
-/* A group has one retry topic for all the topics that it consumes. */
+/* Returns true if a retried message came from a topic other than `topic`. A consumer group has one
+ * retry topic for all the topics that it consumes. */
 static bool is_foreign(const struct message *stored, struct slice topic, struct slice *origin)
 {
     return properties_find(stored->properties, PROPERTY_RETRY_TOPIC, origin) &&
            topic_name_valid(*origin) && !slice_equals(*origin, topic);
 }
 
-/* A release costs a commit, and below feature level 3 an attempt, so ask only for what fits. */
+/* Adjusts the size of the next pop to what fits in a response. Releasing surplus messages costs a
+ * commit, and below feature level 3 a delivery attempt too. */
 static void adapt_batch_limit(struct call *call, const struct parcel *parcel, bool overflowed)
 {
     struct receive_memory *source = session_source(call->session, name_slice(&parcel->group),
@@ -108,25 +112,29 @@ static void adapt_batch_limit(struct call *call, const struct parcel *parcel, bo
     }
 }
 
-/* A pop's messages on their way into a response. */
+/* The state of converting a pop's messages into a gRPC response. */
 struct unpacking {
     struct job job;
     struct call *call;
     handover_abandoned *abandoned;
     call_step *released;
-    struct pop_handle handle; /* What all have in common. */
+    /* The fields of the receipt handle that all of these messages share. */
+    struct pop_handle handle;
     struct slice topic;
     bool from_retry_topic;
-    bool lite; /* The offsets are those of lite topics. */
+    bool lite; /* The messages' offsets refer to lite topics. */
     struct slice stored;
-    struct slice untranslated; /* The end of `stored`. */
+    struct slice untranslated; /* The tail of `stored` that has not been converted yet. */
     struct arena arena;
-    size_t size; /* Of the bodies so far, with what failed to decompress. */
+    /* The bytes of the bodies converted so far, including the work spent on failed
+     * decompressions. */
+    size_t size;
     uint32_t count;
     Pb__Message *messages[RECEIVE_BATCH_MAX];
 };
 
-/* Any thread. False if the next message needs more than *unpack_left. */
+/* Converts messages until the response is full. Returns false if the next message needs to
+ * decompress more than *unpack_left bytes. Any thread. */
 static bool translate_some(struct unpacking *unpacking, size_t *unpack_left)
 {
     struct message stored;
@@ -149,7 +157,7 @@ static bool translate_some(struct unpacking *unpacking, size_t *unpack_left)
     return true;
 }
 
-/* Writes or releases each message. True if some did not fit. */
+/* Writes each popped message to the response, or releases it. Returns true if some did not fit. */
 static bool fill_parcel(const struct unpacking *unpacking, struct parcel *parcel)
 {
     struct call *call = unpacking->call;
@@ -237,7 +245,8 @@ void handover(struct call *call, const struct command *response, bool from_retry
         deliver(&unpacking->job);
         return;
     }
-    // What was translated borrows from the response, so the job begins anew with a copy.
+    // The rest needs a job on another thread. The converted messages borrow from the response, so
+    // the job starts over with a copy of it.
     arena_close(&unpacking->arena);
     unpacking->count = 0;
     unpacking->size = 0;

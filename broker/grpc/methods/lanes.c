@@ -4,8 +4,11 @@ enum {
     SCHEME_IPV4 = 1,
     SCHEME_IPV6 = 2,
     ADDRESSES_MAX = 32,
-    LANE_SIZE_MIN = 2, /* So that an SDK leaves a killed node without a new route. */
-    /* A client learns that its connection died with a host only from TCP's next retransmission. */
+    /* A lane has at least two addresses, so that an SDK can leave a killed node without a new
+     * route. */
+    LANE_SIZE_MIN = 2,
+    /* The longest wait for TCP's next retransmission, which is how a client learns that its
+     * connection died with a host. */
     RETRANSMISSION_MAX_MS = 120000,
     JOINT_START_MS = 30000, /* Nodes that started within this time count as equally old. */
 };
@@ -34,7 +37,8 @@ static bool is_python(int32_t language)
 bool lanes_possible(const Pb__Endpoints *asked, int32_t language)
 {
     size_t count = access_point_of(asked).n_addresses;
-    // Not Java: check-backs on several connections can block all of its threads.
+    // Java clients get no lanes, because check-backs on several connections can block all of their
+    // threads.
     return (language == LANGUAGE_GO || is_python(language)) &&
            (asked->scheme == SCHEME_IPV4 || asked->scheme == SCHEME_IPV6) &&
            count > LANE_SIZE_MIN && count <= ADDRESSES_MAX;
@@ -52,7 +56,8 @@ static bool serves_at(const struct node_report *node, const Pb__Address *address
            (node->grpc.name != NULL && slice_equals_text(host, node->grpc.name));
 }
 
-/* In the order of the nodes, since Go sorts its own list at some point. */
+/* Returns the client's addresses that belong to responding nodes. They are in node order, because
+ * the Go SDK sorts its own list at some point. */
 static struct candidates responding(const Pb__Endpoints *whole, const struct node_reports *reports)
 {
     struct candidates found = {0};
@@ -70,7 +75,8 @@ static struct candidates responding(const Pb__Endpoints *whole, const struct nod
     return found;
 }
 
-/* A former lane would take the client back to its dead connection. The two oldest nodes remain. */
+/* Leaves out recently restarted nodes, because a lane that the client used before would take it
+ * back to its dead connection. The two oldest nodes always remain. */
 static struct candidates without_restarted(const struct candidates *all)
 {
     struct candidates kept = {0};
@@ -117,7 +123,8 @@ struct lanes lanes_plan(struct arena *arena, const Pb__Endpoints *asked, int32_t
     for (size_t i = 0; i < reports->count; i++) {
         silent += !reports->of[i].responds;
     }
-    // Beyond those of silent nodes, an unknown address is a proxy's or an older release's.
+    // Do not split if the silent nodes cannot account for all unknown addresses: the others belong
+    // to a proxy or an older release.
     struct candidates usable = responding(&whole, reports);
     if (usable.count < LANE_SIZE_MIN || usable.count + silent < whole.n_addresses) {
         return lanes;
@@ -125,7 +132,8 @@ struct lanes lanes_plan(struct arena *arena, const Pb__Endpoints *asked, int32_t
     lanes.kind = LANES_SPLIT;
     usable = without_restarted(&usable);
     for (size_t i = 0; i < LANES; i++) {
-        // Go retries at the same queue, so more connections would only expose it to more nodes.
+        // A Go client gets the same lane three times. It retries at the same queue, so more
+        // connections would only expose it to more nodes.
         narrow(arena, &usable, seed % LANES + (language == LANGUAGE_GO ? 0 : i), lanes.of[i]);
         if (is_python(language)) {
             lanes.of[i]->n_raftmq_access_point = whole.n_addresses;

@@ -83,7 +83,8 @@ void method_run(struct call *call)
     } else if (call->session == NULL && !session_attach(call)) {
         CALL_FAIL(call, TOO_MANY_REQUESTS, "too many clients on this connection or node");
     } else if (!call->session->authenticated || call->method->kind == METHOD_STREAM) {
-        // Brokers check every request again. This check guards the gateway's own state.
+        // Authenticate before the gateway keeps state for this client. Brokers check every request
+        // again themselves.
         upstream_authorize(call, "", NULL, NULL, on_authenticated);
     } else {
         call->method->run(call);

@@ -1,12 +1,14 @@
-/* The methods of MessagingService, in rpc_*.c. Gateway thread. */
+/* The table of the gRPC methods of MessagingService, and the checks that precede every call. The
+ * methods themselves are in rpc_*.c; each runs as a chain of steps (transport/call.h) that sends
+ * remoting requests. Gateway thread. */
 #ifndef BROKER_GRPC_METHODS_METHODS_H
 #define BROKER_GRPC_METHODS_METHODS_H
 
 #include "broker/grpc/transport/call.h"
 
-/* By HTTP path; NULL if it is not implemented. */
+/* Looks a method up by its HTTP path. Returns NULL if the method is not implemented. */
 const struct method *method_find(struct slice path);
-/* Every method that is served. */
+/* Returns the table of all implemented methods. */
 const struct method *method_table(size_t *count);
 /* Identify and authenticate the client, then run call->method. */
 void method_run(struct call *call);
@@ -17,7 +19,8 @@ void method_count(const struct call *call, enum call_result result);
 bool require_topic(struct call *call, const Pb__Resource *topic);
 bool require_group(struct call *call, const Pb__Resource *group);
 
-/* The status of a batch, given that of its earlier entries (NULL: none) and of one more. */
+/* Combines the statuses of a batch's entries. `earlier` is the status of the entries so far, or
+ * NULL for the first entry. */
 Pb__Status *batch_status(struct call *call, Pb__Status *earlier, Pb__Status *entry);
 
 call_step rpc_query_route, rpc_query_assignment;

@@ -1,7 +1,8 @@
 /* AckMessage, ChangeInvisibleDuration and ForwardMessageToDeadLetterQueue.
  *
  * Push consumers repeat the first two until they get OK or INVALID_RECEIPT_HANDLE, and the third
- * until they get OK. A delivery that is over must therefore end with those codes. */
+ * until they get OK. A request about a delivery that has already ended must therefore get those
+ * codes. */
 #include "broker/grpc/deliveries/leases.h"
 #include "broker/grpc/methods/methods.h"
 #include "broker/grpc/sessions/session.h"
@@ -13,7 +14,7 @@ struct settling {
     Pb__AckMessageResponse *acks;
 };
 
-/* NULL if the call has failed. */
+/* Checks the names, and creates the call's state. Returns NULL if it has failed the call. */
 static struct settling *begin(struct call *call, const Pb__Resource *group,
                               const Pb__Resource *topic)
 {
@@ -27,7 +28,8 @@ static struct settling *begin(struct call *call, const Pb__Resource *group,
     return settling;
 }
 
-/* Parse the handle and stop renewing it. NULL on success. */
+/* Parses the receipt handle, and stops renewing its message. Returns NULL on success, or else the
+ * error. */
 static Pb__Status *take_handle(struct call *call, ProtobufCBinaryData handle)
 {
     struct settling *settling = call->work;
@@ -123,7 +125,8 @@ void rpc_ack(struct call *call)
     }
 }
 
-/* A failure echoes the old handle: Python stores the response's before it reads the status. */
+/* On failure the response repeats the old handle, because the Python SDK stores the returned handle
+ * before it reads the status. */
 static void reply_changed(struct call *call, Pb__Status *status)
 {
     const Pb__ChangeInvisibleDurationRequest *request = call->request;
@@ -143,7 +146,7 @@ static void on_changed(struct call *call, const struct command *response)
     if (upstream_retry(call, response, rpc_change_invisible)) {
         return;
     }
-    if (settling->receipt.lite_topic[0] == '\0') { // A lite topic's handle stays.
+    if (settling->receipt.lite_topic[0] == '\0') { // A lite topic's receipt handle does not change.
         settling->receipt.handle.pop_ms = (uint64_t)field_number(response, "popTime");
         settling->receipt.handle.invisible_ms = (uint64_t)field_number(response, "invisibleTime");
     }
@@ -204,7 +207,8 @@ static void on_delivery_confirmed(struct call *call, const struct command *respo
     draft_text(&draft, "group", settling->receipt.group);
     draft_number(&draft, "offset", settling->receipt.position);
     draft_number(&draft, "delayLevel", -1);
-    // After a mirror's switch, the position in a receipt may be the source's.
+    // Send the message id too: after a mirror's cut-over, the position in a receipt may refer to
+    // the source cluster's log.
     const Pb__DeadLetterRequest *request = call->request;
     if (request->message_id.len > 0 && request->message_id.len <= NAME_MAX_SIZE) {
         draft_text(&draft, "originMsgId",
@@ -213,7 +217,8 @@ static void on_delivery_confirmed(struct call *call, const struct command *respo
     upstream_ask(call, settling->receipt.target, &draft, on_dead_letter_stored);
 }
 
-/* Renew, store, acknowledge. The renewal fails if the request is a repeat. */
+/* Renews the delivery, stores the dead-letter message, and then acknowledges the original. If the
+ * request is a repeat, the renewal fails, so the message is not stored twice. */
 void rpc_dead_letter(struct call *call)
 {
     const Pb__DeadLetterRequest *request = call->request;

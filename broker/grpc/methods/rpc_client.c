@@ -32,7 +32,8 @@ static int64_t retry_delay_ms(const struct session *session, uint32_t retries)
                          : retry_policy_delay_ms(policy, retries));
 }
 
-/* Node.js understands only an exponential policy, and Python only a list of delays. */
+/* Builds the retry policy in the form that the client's SDK understands. Node.js takes only an
+ * exponential policy, and Python only a list of delays. */
 static Pb__RetryPolicy *consumer_policy(struct arena *arena, const struct session *session)
 {
     const struct cached_group *group = &session->group;
@@ -107,7 +108,7 @@ static void configure_consumer(struct call *call)
     subscription->lite_subscription_quota = lite ? group->lite_quota : 0;
     subscription->max_lite_topic_size = lite ? LITE_NAME_MAX : 0;
     session_subscribe(call->session, proto_name(subscription->group), subscription);
-    // A simple consumer keeps its own await duration, and a push consumer takes ours.
+    // A simple consumer keeps its own await duration, and a push consumer uses the gateway's.
     int64_t await_ms =
         type == PB__CLIENT_TYPE__PUSH_CONSUMER || type == PB__CLIENT_TYPE__LITE_PUSH_CONSUMER
             ? LONG_POLL_MS

@@ -1,9 +1,10 @@
 /* SyncLiteSubscription.
  *
- * It goes to every broker group with the topic, because a lite topic's unread messages stay behind
- * when it moves. It must succeed only at the groups that are home to one of its names. Those come
- * first, and their stamp orders it among other clients' requests at the rest. A group that misses
- * it learns from the full list that the client sends every 30 seconds. */
+ * The request goes to every broker group with the topic, because a lite topic's unread messages
+ * stay in the old group when the lite topic moves. It has to succeed only at the groups that are
+ * home to one of the named lite topics. Those groups are asked first, and return a stamp that
+ * orders the request among other clients' requests at the remaining groups. A group that misses the
+ * request catches up from the full list that the client sends every 30 seconds. */
 #include "broker/grpc/methods/methods.h"
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/topics.h"
@@ -14,13 +15,15 @@
 enum { OTHER_GROUP_TIMEOUT_MS = 500 };
 
 struct syncing {
-    struct target **homes; /* Of each name; NULL if the topic takes no messages. */
+    /* The broker group that stores each named lite topic; NULL if the parent topic is not
+     * writable. */
+    struct target **homes;
     size_t count;
-    size_t needed; /* So many of the targets must succeed. */
+    size_t needed; /* The request must succeed at the first `needed` entries of `targets`. */
     struct target *targets[TARGETS_MAX];
     size_t next;
     int64_t stamp;
-    Pb__Status *failure; /* The first at a needed one. */
+    Pb__Status *failure; /* The first failure at a broker group where the request must succeed. */
 };
 
 static void ask_next(struct call *call);
@@ -30,7 +33,8 @@ static void on_synced(struct call *call, const struct command *response)
     const Pb__SyncLiteSubscriptionRequest *request = call->request;
     struct syncing *syncing = call->work;
     bool needed = syncing->next < syncing->needed;
-    // A full list goes on to the other groups, or an outage would let it lapse there too.
+    // After a failure, a full list still goes to the other groups. Otherwise one group's outage
+    // would let the subscriptions lapse there too.
     bool whole = request->action >= PB__LITE_SUBSCRIPTION_ACTION__COMPLETE_ADD;
     if (needed && !whole && upstream_retry(call, response, ask_next)) {
         return;
@@ -128,7 +132,8 @@ static void list_targets(const struct topic_view *view, const bool *is_home, boo
 static void begin(struct call *call)
 {
     const Pb__SyncLiteSubscriptionRequest *request = call->request;
-    // A list must get through while a group is down. Only an ADD depends on the right home.
+    // Only an ADD waits until every group's queues are known, because it depends on the right home
+    // group. Other actions must get through while a group is down.
     bool adds = request->action == PB__LITE_SUBSCRIPTION_ACTION__PARTIAL_ADD;
     struct topic_view *view = topics_require(call, proto_name(request->topic),
                                              adds ? TOPIC_COMPLETE : TOPIC_CACHED, begin);
@@ -160,13 +165,14 @@ static bool offset_option_valid(const Pb__OffsetOption *option)
     if (option == NULL || option->offset_type_case == PB__OFFSET_OPTION__OFFSET_TYPE__NOT_SET) {
         return true;
     }
-    // The three numbers share their place.
+    // `offset`, `tail_n` and `timestamp` share a union, so one comparison checks all three.
     return option->offset_type_case == PB__OFFSET_OPTION__OFFSET_TYPE_POLICY
                ? (unsigned)option->policy <= PB__OFFSET_POLICY__MAX
                : option->offset >= 0;
 }
 
-/* Python's SDK 5.1.2 adds one name at a time, but sends each of its letters as a name. */
+/* Works around Python SDK 5.1.2, which adds one lite topic at a time, but sends each letter of its
+ * name as a separate name. */
 static void join_letters(struct call *call)
 {
     Pb__SyncLiteSubscriptionRequest *request = (Pb__SyncLiteSubscriptionRequest *)call->request;

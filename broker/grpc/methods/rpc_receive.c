@@ -1,13 +1,15 @@
-/* ReceiveMessage, as rounds of pops until one finds messages or the polling time ends.
+/* ReceiveMessage runs rounds of pops until one finds messages or the polling time ends.
  *
  * A push consumer has a call open for each assignment, which watches that broker group. A simple
  * consumer makes one call at a time, which tries every group and then watches them all. Now and
- * then a round also tries the group's retry topic, where `raftmq dlq replay` puts messages.
+ * then a round also tries the consumer group's retry topic, where `raftmq dlq replay` puts
+ * messages.
  *
- * No pop waits at a broker: it would take messages for a node that has fallen silent meanwhile.
+ * Pops never wait at a broker, because a waiting pop could take messages for a node that has fallen
+ * silent meanwhile. The call waits with NOTIFICATION instead.
  *
- * A round of a PRIORITY topic begins at the group with the most urgent message, whatever the
- * assignment, and takes nothing there that is less urgent than what another group holds. */
+ * For a PRIORITY topic, a round begins at the broker group with the most urgent message, regardless
+ * of the assignment. It takes no message there that is less urgent than one in another group. */
 #include "broker/grpc/deliveries/leases.h"
 #include "broker/grpc/methods/handover.h"
 #include "broker/grpc/methods/methods.h"
@@ -26,43 +28,48 @@ enum {
     FILTER_SIZE_MAX = 64 * 1024,
     ROUND_MAX_MS = 5000,
     ROUND_MIN_MS = 100,
-    /* Kept between the end of polling and the deadline: if the request names a polling time that
-     * fits, and at most otherwise. */
+    /* The least time that is left between the end of polling and the call's deadline. If the
+     * request names no polling time that fits, up to MARGIN_MAX_MS is left. */
     LAST_POP_MS = 500,
     MARGIN_MAX_MS = 3000,
     SUBSCRIBE_PERIOD_MS = 30000,
     RETRY_TOPIC_PERIOD_MS = 3000,
-    /* In a row, while they bring only messages of other topics. */
+    /* The most consecutive pops of the retry topic that bring only messages of other topics. */
     RETRY_TOPIC_POPS_MAX = 8,
-    /* In a round, while other consumers take the most urgent messages first. */
+    /* How often one round compares the broker groups' priorities again, when other consumers take
+     * the most urgent messages first. */
     RANKINGS_MAX = 4,
-    /* In a row, while a broker announces messages that its pops do not bring. */
+    /* The most consecutive rounds without a pause, while a broker announces messages that its pops
+     * do not return. */
     EARLY_ROUNDS_MAX = 8,
     INIT_FROM_FIRST = 0,
     INIT_FROM_LAST = 1,
 };
 
 struct receiving {
-    struct lite_copy copy; /* It must be first. */
+    /* Must be the first member, because lite_copy.c finds it through call->work. */
+    struct lite_copy copy;
     struct slice group;
     struct slice topic;
     struct name retry_topic;
-    struct target *assigned; /* NULL: any group. */
+    /* The broker group of a push consumer's assignment; NULL if any group will do. */
+    struct target *assigned;
     bool fifo;
-    bool lite; /* The client's subscriptions choose the messages. */
+    bool lite; /* The consumer reads lite topics, so its lite subscriptions select the messages. */
     int64_t attempt_id;
     int64_t invisible_ms;
     uint64_t poll_end_ms;
-    uint64_t terminations; /* The session's, when the call began. */
-    bool reached;          /* Some group has responded. */
+    /* The value of session.terminations when the call began. A change ends the call. */
+    uint64_t terminations;
+    bool reached; /* At least one broker group has responded. */
     uint32_t early_rounds;
-    /* The current round. */
+    /* The remaining members describe the current round of pops. */
     uint64_t round_ms;
     size_t first;
     size_t visited;
     bool from_retry_topic;
     uint32_t retry_topic_pops;
-    bool ranked; /* It goes by priority. */
+    bool ranked; /* This round takes messages in order of priority. */
     uint32_t rankings;
     struct ranking ranking;
 };
@@ -99,7 +106,8 @@ static void on_released(struct call *call)
     if (!receiving->from_retry_topic) {
         receiving->visited++;
     } else if (++receiving->retry_topic_pops < RETRY_TOPIC_POPS_MAX) {
-        receiving->from_retry_topic = false; // So the next pop tries it again.
+        // Clearing the flag makes the next pop try the retry topic again.
+        receiving->from_retry_topic = false;
     } else {
         source_of(call, call->target)->retry_topic_due_ms =
             gateway_now(call->gateway) + RETRY_TOPIC_PERIOD_MS;
@@ -116,7 +124,8 @@ static void on_messages(struct call *call, const struct command *response)
     handover(call, response, receiving->from_retry_topic, abandoned, on_released);
 }
 
-/* For the next pop, as POP_FIELD_RANK. */
+/* Returns the POP_FIELD_RANK of the next pop: the lowest priority that it may take, or -1 to ignore
+ * priorities. */
 static int32_t rank_min(const struct receiving *receiving)
 {
     if (!receiving->ranked) {
@@ -149,14 +158,15 @@ static void on_popped(struct call *call, const struct command *response)
     }
     receiving->reached = receiving->reached || empty;
     if (!receiving->from_retry_topic && rank_min(receiving) > 0) {
-        call_wait(call, NULL, 0, rank_groups); // That group may still have less urgent ones.
+        // Rank the groups again, because this one may still have less urgent messages.
+        call_wait(call, NULL, 0, rank_groups);
         return;
     }
     receiving->visited += !receiving->from_retry_topic || upstream_unavailable(response);
     call_wait(call, NULL, 0, pop_next);
 }
 
-/* The fields that POP_MESSAGE and NOTIFICATION share. */
+/* Begins a request with the fields that POP_MESSAGE and NOTIFICATION share. */
 static void draft_source(const struct call *call, int32_t code, struct draft *draft)
 {
     const Pb__ReceiveMessageRequest *request = call->request;
@@ -187,7 +197,8 @@ static void draft_source(const struct call *call, int32_t code, struct draft *dr
     draft_flag(draft, "order", receiving->fifo);
 }
 
-/* By priority, replayed messages wait until they are the most urgent ones. */
+/* Returns true if a round by priority should pop the retry topic at `target`. Replayed messages
+ * wait there until they are the most urgent ones. */
 static bool takes_replay(const struct receiving *receiving, const struct target *target)
 {
     const struct ranking *ranking = &receiving->ranking;
@@ -239,7 +250,8 @@ static void on_notified(struct call *call, const struct command *response)
     call_wait(call, NULL, pause ? ROUND_MIN_MS : 0, begin_round);
 }
 
-/* An assignment can outlive its queue by some seconds. */
+/* Returns true if `target` is the consumer's assigned group and still has the assigned queue. An
+ * assignment can outlive its queue by some seconds. */
 static bool is_assigned(const struct call *call, const struct topic_view *view,
                         const struct target *target)
 {
@@ -310,7 +322,8 @@ static void pop_next(struct call *call)
     }
     const struct target *assigned = receiving->assigned;
     if (assigned != NULL && !is_assigned(call, view, assigned)) {
-        receiving->reached = true; // Its queue is gone, which is no outage.
+        // The assigned queue is gone, so report an empty result rather than an outage.
+        receiving->reached = true;
     }
     end_round(call, view);
 }
@@ -329,7 +342,8 @@ static void on_ranked(struct call *call)
     pop_next(call);
 }
 
-/* An empty retry topic is asked about only now and then. */
+/* Asks every broker group for its most urgent message. A retry topic that was empty is included
+ * only every RETRY_TOPIC_PERIOD_MS. */
 static void ask_for_ranks(struct call *call, const struct topic_view *view)
 {
     struct receiving *receiving = call->work;
@@ -396,8 +410,9 @@ static void begin_round(struct call *call)
     }
 }
 
-/* A round ends at the first broker group with messages. The others must store the consumer group's
- * offsets all the same, or it would be new to them when it returns. */
+/* Periodically makes every broker group store the consumer group's offsets. A round ends at the
+ * first group with messages, and a group that it never reached would later treat the consumer group
+ * as new. */
 static void subscribe_everywhere(struct call *call)
 {
     const struct catalog *catalog = &call->gateway->catalog;
@@ -433,8 +448,9 @@ static void on_group_loaded(struct call *call)
     begin_round(call);
 }
 
-/* Some SDKs name their await duration only in their Settings, and add their request timeout to it
- * for the deadline. A busy client needs much of that time to take the response. */
+/* Returns how long the call may wait for messages. Some SDKs state their await duration only in
+ * their Settings, and add their request timeout to it for the deadline. A margin is left, because a
+ * busy client needs much of that timeout to read the response. */
 static uint64_t polling_ms(const struct call *call)
 {
     const Pb__ReceiveMessageRequest *request = call->request;
@@ -454,7 +470,7 @@ static struct receiving *receiving_new(struct call *call)
 {
     const Pb__ReceiveMessageRequest *request = call->request;
     const Pb__Broker *broker = request->message_queue->broker;
-    // With an id, repeating an ordered pop recovers messages whose response was lost.
+    // The attempt id lets a repeated ordered pop recover the messages whose response was lost.
     uint64_t attempt = request->attempt_id.len > 0 ? map_hash(proto_slice(request->attempt_id))
                                                    : random_next(&call->gateway->random);
     struct receiving *receiving = arena_alloc(&call->arena, sizeof *receiving);

@@ -1,5 +1,6 @@
-/* QueryRoute and QueryAssignment. Any node serves any group, so queues get only addresses that
- * the client itself was configured with. They are right behind any NAT or load balancer. */
+/* QueryRoute and QueryAssignment. Any node serves any broker group, so routes name only addresses
+ * that the client itself was configured with. Those addresses also work behind a NAT or load
+ * balancer. */
 #include "broker/grpc/methods/lanes.h"
 #include "broker/grpc/methods/methods.h"
 #include "broker/grpc/sessions/consumer_group.h"
@@ -10,7 +11,9 @@
 #include "broker/grpc/transport/http2.h"
 
 enum {
-    QUEUE_OVERHEAD = 512, /* Bytes of a listed queue, besides what is echoed, at most twice. */
+    /* The bytes that one queue takes in a response, apart from request fields, which it repeats at
+     * most twice. */
+    QUEUE_OVERHEAD = 512,
     HEARTBEAT_AGE_MAX_MS = 25000,
 };
 
@@ -30,8 +33,9 @@ static int32_t queue_count(const struct topic_view *view, const struct target *t
     return readable > topic_writable(view, target) ? readable : topic_writable(view, target);
 }
 
-/* Such a topic's queues are listed without a permission, as by Apache's proxy. A push consumer then
- * starts, and asks for its assignment until the topic opens. */
+/* Returns true if no queue of the topic is readable or writable. The route then lists the queues
+ * without a permission, as Apache's proxy does, so that a push consumer starts and keeps asking for
+ * its assignment until the topic opens. */
 static bool is_closed(const struct catalog *catalog, const struct topic_view *view)
 {
     for (size_t i = 0; i < catalog->count; i++) {
@@ -42,7 +46,7 @@ static bool is_closed(const struct catalog *catalog, const struct topic_view *vi
     return true;
 }
 
-/* The number of queues; 0 if the call has failed. */
+/* Returns the number of queues to list, or fails the call and returns 0. */
 static size_t require_queues(struct call *call, const struct topic_view *view)
 {
     const struct catalog *catalog = &call->gateway->catalog;
@@ -84,7 +88,8 @@ static Pb__MessageQueue *describe(struct call *call, struct topic_view *view,
     return queue;
 }
 
-/* A lite consumer subscribes at its access point, and needs a Telemetry stream there. */
+/* Returns true for a topic of type LITE. Its routes repeat the client's addresses unchanged,
+ * because a lite consumer subscribes at those addresses and needs a Telemetry stream there. */
 static bool is_lite(const struct catalog *catalog, const struct topic_view *view)
 {
     for (size_t i = 0; i < catalog->count; i++) {
@@ -95,7 +100,8 @@ static bool is_lite(const struct catalog *catalog, const struct topic_view *view
     return false;
 }
 
-/* False if the call will run `again`. */
+/* Plans the address lists for a route (lanes.h). Returns false if the call must first wait for node
+ * reports; it then runs `again`. */
 static bool require_lanes(struct call *call, const struct topic_view *view,
                           const Pb__Endpoints *asked, struct lanes *lanes, call_step *again)
 {
@@ -110,7 +116,8 @@ static bool require_lanes(struct call *call, const struct topic_view *view,
     return true;
 }
 
-/* If this node fell silent, a client that stayed connected would never get another route. */
+/* Makes the client dial anew for its next route query, unless a recent route names this connection.
+ * If this node fell silent, a client that stayed connected would never get another route. */
 static void release_access_point(struct call *call, const struct lanes *lanes)
 {
     struct session *session = call->session;
@@ -164,7 +171,8 @@ void rpc_query_route(struct call *call)
 
 static void load_group(struct call *call);
 
-/* All members pop from everywhere: from each queue in a FIFO group, else from each broker group. */
+/* Every consumer gets the same assignment: each queue for a FIFO consumer group, and otherwise each
+ * broker group. */
 static void reply_assignment(struct call *call)
 {
     const Pb__QueryAssignmentRequest *request = call->request;
@@ -177,7 +185,8 @@ static void reply_assignment(struct call *call)
     if (count == 0 || !require_lanes(call, view, request->endpoints, &lanes, load_group)) {
         return;
     }
-    if (call->session->language == LANGUAGE_GO) { // The others ask at a lane.
+    // Only Go asks for assignments at its configured addresses; other SDKs use a route's endpoints.
+    if (call->session->language == LANGUAGE_GO) {
         release_access_point(call, &lanes);
     }
     Pb__QueryAssignmentResponse *response = PROTO_NEW(&call->arena, query_assignment_response);

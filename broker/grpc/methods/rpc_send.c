@@ -11,7 +11,8 @@
 #include "broker/grpc/transport/jobs.h"
 #include "common/remoting/send_header.h"
 
-enum { CHOICES_MAX = 4 /* Of a queue, for one request. */ };
+/* The most times that the gateway chooses a queue for one request. */
+enum { CHOICES_MAX = 4 };
 
 struct outgoing {
     const Pb__Message *message;
@@ -23,7 +24,8 @@ struct outgoing {
     int32_t queue_id;
 };
 
-/* The messages of a batch are stored one after the other, up to the first failure. */
+/* The state of a SendMessage call. The messages of a batch are stored one after the other, up to
+ * the first failure. */
 struct sending {
     size_t count;
     struct outgoing *messages;
@@ -81,7 +83,8 @@ static void fail_rest(struct call *call, Pb__Status *status)
     call_reply(call, &sending->response->base);
 }
 
-/* Nothing was stored, and the topic may have changed since the gateway last asked. */
+/* Returns true if the rejection may be due to the chosen queue: nothing was stored, and the topic
+ * may have changed since the gateway last asked. */
 static bool blames_queue(const struct command *response, const Pb__Status *status)
 {
     return response->code == status_response_code(STATUS_QUEUE_INVALID) ||
@@ -108,7 +111,8 @@ static void on_sent(struct call *call, const struct command *response)
     if (verdict != SEND_REPEAT) {
         send_serials_reset(&sending->serials);
     }
-    // A group deduplicates half messages. Whether to risk any other duplicate is the SDK's choice.
+    // Retry only where no duplicate can result: a broker group deduplicates half messages and
+    // repeats with a serial. Any other retry is left to the SDK.
     if ((half || verdict == SEND_REPEAT) && upstream_retry(call, response, send_next)) {
         return;
     }
@@ -120,7 +124,8 @@ static void on_sent(struct call *call, const struct command *response)
         if (blames_queue(response, status) && ++sending->rejections < CHOICES_MAX) {
             sending->rejection = status;
             sending->rejected_ms = gateway_now(call->gateway);
-            call_wait(call, NULL, 1, choose_again); // The clock must pass the rejection.
+            // Wait 1 ms, so that the next refresh of the topic is dated after the rejection.
+            call_wait(call, NULL, 1, choose_again);
         } else {
             fail_rest(call, status);
         }
@@ -163,7 +168,8 @@ static void send_next(struct call *call)
     upstream_ask(call, probed != NULL ? probed : outgoing->target, &draft, on_sent);
 }
 
-/* What keeps messages in one queue; empty if nothing does. */
+/* Returns the key that keeps related messages in one queue: the message group or the lite topic. It
+ * is empty if the message has neither. */
 static struct slice key_of(const Pb__SystemProperties *system)
 {
     return proto_slice(system->message_group.len > 0 ? system->message_group : system->lite_topic);
@@ -174,7 +180,7 @@ static const char *type_name(Pb__MessageType type)
     return protobuf_c_enum_descriptor_get_value(&pb__message_type__descriptor, (int)type)->name;
 }
 
-/* NULL if a queue takes the message. */
+/* Chooses the message's queue. Returns NULL on success, or else the error. */
 static Pb__Status *choose(struct call *call, struct topic_view *view, struct outgoing *outgoing)
 {
     const Pb__Message *message = outgoing->message;
@@ -200,7 +206,8 @@ static Pb__Status *choose(struct call *call, struct topic_view *view, struct out
     return NULL;
 }
 
-/* NULL if the message can be sent. */
+/* Validates and converts a message, and chooses its queue. Returns NULL on success, or else the
+ * error. */
 static Pb__Status *prepare(struct call *call, struct topic_view *view, struct outgoing *outgoing)
 {
     const Pb__Message *message = outgoing->message;
@@ -225,7 +232,8 @@ static Pb__Status *prepare(struct call *call, struct topic_view *view, struct ou
     if (error != NULL) {
         return error;
     }
-    // An SDK may take minutes to list a new topic in its Settings.
+    // Register the client as a producer of this topic now, because an SDK may take minutes to list
+    // a new topic in its Settings.
     if (session_publish(call->session, name_slice(&view->name))) {
         session_register(call);
     }
@@ -265,18 +273,20 @@ static void choose_again(struct call *call)
     }
 }
 
-/* Any thread. Stops at the first error, and returns false if that is a lack of *unpack_left. */
+/* Converts the bodies up to the first error. Returns false only if a body needs to decompress more
+ * than *unpack_left bytes. Any thread. */
 static bool translate_bodies(struct sending *sending, size_t *unpack_left)
 {
     for (size_t i = 0; i < sending->count; i++) {
         struct outgoing *outgoing = &sending->messages[i];
         if (outgoing->message->system_properties == NULL) {
-            break; // prepare() rejects it.
+            break; // prepare() later rejects a message without system properties.
         }
         outgoing->body_error = translate_body(&sending->call->arena, outgoing->message, unpack_left,
                                               &outgoing->body, &outgoing->sys_flag);
         if (outgoing->body_error != NULL) {
-            *unpack_left = 0; // How far it got is not known.
+            // Use up the allowance, because the amount that was decompressed is unknown.
+            *unpack_left = 0;
             return outgoing->body_error->code != PB__CODE__MESSAGE_BODY_TOO_LARGE;
         }
     }
@@ -311,7 +321,7 @@ static void begin_sending(struct call *call)
 
 static void on_translated(struct job *job)
 {
-    // Not at once: the call may have been cancelled, which call_wait() sees.
+    // Continue through call_wait(), which ends the call if it was cancelled during the job.
     call_wait(CONTAINER_OF(job, struct sending, unpacking)->call, NULL, 0, begin_sending);
 }
 

@@ -18,7 +18,8 @@ static void respond(struct call *call, const struct command *response)
     call_reply_status(call, status);
 }
 
-/* Repeating a final decision is harmless, and SDKs do not do it themselves. */
+/* The gateway retries a final decision if the broker group was unavailable. That is harmless, and
+ * SDKs do not retry it themselves. */
 static void on_decided(struct call *call, const struct command *response)
 {
     if (!upstream_retry(call, response, rpc_end_transaction)) {
@@ -59,7 +60,8 @@ void rpc_end_transaction(struct call *call)
     }
     bool from_check =
         token.from_check || request->source == PB__TRANSACTION_SOURCE__SOURCE_SERVER_CHECK;
-    // Applied again after its grace, it would count as the answer to a second check, and be final.
+    // A rollback in response to a check-back is never repeated. Applied again after its grace
+    // period, it would count as the response to a second check, and become final.
     bool provisional = from_check && !commit;
     if (provisional && call->repeated) {
         CALL_FAIL(call, HA_NOT_AVAILABLE, "the outcome is unknown, and the broker will ask again");
@@ -75,7 +77,7 @@ void rpc_end_transaction(struct call *call)
     upstream_ask(call, target, &draft, provisional ? respond : on_decided);
 }
 
-/* A check on its way to a producer. */
+/* A transaction check-back on its way to a gRPC producer. */
 struct orphan {
     struct job job;
     struct session *session;
@@ -127,7 +129,7 @@ void recover_orphaned_transaction(struct session *session, struct target *target
     size_t size;
     if (!can_recover(session) || session->orphan_bytes > WAITING_BYTES_MAX ||
         message_decode(check->body, &half, &size) != STATUS_OK) {
-        return; // The broker checks again.
+        return; // Dropping the check-back is safe, because the broker checks again.
     }
     struct orphan *orphan = mem_alloc(sizeof *orphan);
     *orphan = (struct orphan){

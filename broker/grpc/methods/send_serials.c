@@ -73,7 +73,8 @@ enum send_verdict send_serials_judge(struct send_serials *serials, struct call *
         return SEND_GO_ON;
     }
     if (status == STATUS_SERIAL_TAKEN) {
-        // Not the agent's: this attempt may be one that it has long since repeated.
+        // The gateway may renew only its own serial. With an agent's serial, this attempt may be
+        // one that the agent has long since repeated elsewhere.
         if (call->serial.sender != 0) {
             return SEND_UNKNOWN;
         }
@@ -85,7 +86,8 @@ enum send_verdict send_serials_judge(struct send_serials *serials, struct call *
         serials->in_doubt = true;
         return SEND_REPEAT;
     }
-    // An agent's client expects an election to be hidden. The other half is for another group.
+    // An agent's client expects elections to be hidden, so wait for a leader for up to half of the
+    // timeout. The other half is left for another broker group.
     bool held = call->serial.sender != 0 && call_remaining_ms(call) > call->timeout_ms / 2;
     if (response->code == UPSTREAM_NOT_SENT || (held && status_awaits_leader(status)) ||
         (doubted && (status_awaits_leader(status) || response->code == RESPONSE_SYSTEM_BUSY))) {

@@ -8,8 +8,9 @@
 
 enum {
     MAX_AGE_MS = 5000,
-    PARTIAL_MAX_AGE_MS = 1000, /* If a holder did not respond. */
-    HOLDER_TIMEOUT_MS = 1000,  /* If there are others. */
+    /* How long the settings are cached if a broker group did not respond. */
+    PARTIAL_MAX_AGE_MS = 1000,
+    HOLDER_TIMEOUT_MS = 1000, /* The timeout for one broker group, if others hold the topics too. */
     SUBSCRIBED_TOPICS_MAX = 64,
 };
 
@@ -18,7 +19,8 @@ struct group_load {
     struct slice *topics;
     size_t topic_count;
     call_step *then;
-    bool holds[TARGETS_MAX]; /* By target index. */
+    /* Whether each broker group, by target index, holds any of the topics. */
+    bool holds[TARGETS_MAX];
     size_t next_topic;
     struct target *holders[TARGETS_MAX];
     size_t holder_count;
@@ -26,8 +28,8 @@ struct group_load {
     size_t next_holder;
     struct cached_group merged;
     bool found;
-    bool chosen;  /* `merged` has an operator's retry settings. */
-    bool partial; /* A holder did not respond. */
+    bool chosen; /* `merged` has retry settings that an operator chose, rather than the defaults. */
+    bool partial; /* A broker group that holds one of the topics did not respond. */
 };
 
 static void find_holders(struct call *call);
@@ -68,7 +70,8 @@ static void finish(struct call *call)
 {
     struct group_load *load = call->group_load;
     struct cached_group *cached = &call->session->group;
-    // An outage of the holder that has the mark must not end the order.
+    // Keep the cached FIFO flag after a partial load, so that an outage of the broker group that
+    // has the flag does not end the ordering.
     if (load->partial && slice_equals(name_slice(&cached->name), load->group) &&
         cached->holders == load->merged.holders) {
         load->merged.fifo |= cached->fifo;
@@ -80,7 +83,8 @@ static void finish(struct call *call)
     load->then(call);
 }
 
-/* Moves to the next holder that is worth asking; false if there is none. */
+/* Advances to the next broker group to ask, skipping those that failed recently if any is healthy.
+ * Returns false if none is left. */
 static bool has_next(struct group_load *load)
 {
     while (load->next_holder < load->holder_count && load->any_healthy &&
@@ -131,7 +135,7 @@ static void ask_next(struct call *call)
                         load->holder_count > 1 ? HOLDER_TIMEOUT_MS : UINT64_MAX, on_config);
 }
 
-/* Returns their digest. */
+/* Lists the broker groups that hold the topics, and returns a digest of their names. */
 static uint64_t list_holders(struct group_load *load, const struct catalog *catalog)
 {
     uint64_t digest = 0;
@@ -145,7 +149,8 @@ static uint64_t list_holders(struct group_load *load, const struct catalog *cata
             digest += map_hash(name_slice(&target->name));
         }
     }
-    if (load->holder_count == 0) { // No topic exists yet, so nothing can be out of order.
+    // None of the topics exists yet, so no order is at stake and any broker group will do.
+    if (load->holder_count == 0) {
         load->holders[load->holder_count++] = catalog_any(catalog);
     }
     return digest;
@@ -173,7 +178,8 @@ static void find_holders(struct call *call)
     }
     load->next_holder = 0;
     load->partial = false;
-    (void)has_next(load); // It skips holders only if one is healthy.
+    // A broker group always remains, because groups are skipped only if one is healthy.
+    (void)has_next(load);
     ask_next(call);
 }
 
@@ -190,7 +196,8 @@ static struct group_load *load_new(struct call *call, const Pb__Resource *group,
     return load;
 }
 
-/* The gateway looks topics up with a node's rights, so a client must show its signature first. */
+/* Checks the client's signature first, unless the settings are cached, because the gateway looks
+ * topics up with a node's rights. */
 static void begin(struct call *call)
 {
     if (is_cached(call)) {

@@ -1,8 +1,9 @@
-/* A consumer group's settings, from the broker groups that hold the topics that it consumes.
+/* Loads a consumer group's settings from the broker groups that hold the topics that it consumes.
  *
- * Those may differ, because a broker group creates a consumer group with defaults on first use. The
- * group is FIFO if any of them says so, and its retry settings are those of the first, by name,
- * where an operator has chosen any. Gateway thread. */
+ * The settings may differ between them, because a broker group creates a consumer group with
+ * defaults on first use. The consumer group is FIFO if any broker group says so. Its retry settings
+ * come from the first broker group, by name, where an operator has changed the defaults. Gateway
+ * thread. */
 #ifndef BROKER_GRPC_SESSIONS_CONSUMER_GROUP_H
 #define BROKER_GRPC_SESSIONS_CONSUMER_GROUP_H
 
@@ -12,7 +13,7 @@
  * request. */
 void consumer_group_load(struct call *call, const Pb__Resource *group, const Pb__Resource *topic,
                          call_step *then);
-/* The same for all topics of a subscription. */
+/* Like consumer_group_load(), for all topics of a subscription. */
 void consumer_group_load_subscribed(struct call *call, const Pb__Subscription *subscription,
                                     call_step *then);
 

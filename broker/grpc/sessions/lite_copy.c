@@ -49,7 +49,8 @@ static void on_told(struct call *call, const struct command *response)
     }
 }
 
-/* The first other group that knows the client has all its subscriptions. */
+/* Asks the other broker groups in turn. The first one that knows the client has all of its lite
+ * subscriptions. */
 static void ask_next(struct call *call)
 {
     struct lite_copy *copy = call->work;
@@ -67,7 +68,7 @@ static void ask_next(struct call *call)
             return;
         }
     }
-    // What the client subscribes to from now on reaches that group by itself.
+    // No group had subscriptions to copy. Later subscriptions reach the new group directly.
     source_at(call, copy->to)->lite_copy_due_ms = UINT64_MAX;
     call_wait(call, NULL, 0, copy->then);
 }

@@ -6,7 +6,8 @@
 
 enum {
     ROUND_MS = 1500,
-    STRAGGLER_MS = 700, /* Then a node counts as silent, if most have responded. */
+    /* Once most nodes have responded, a node that takes longer than this counts as silent. */
+    STRAGGLER_MS = 700,
     PROBE_TIMEOUT_MS = 3000,
     PAUSE_MS = 100,
 };
@@ -15,17 +16,18 @@ enum probe_state { PROBE_FAILED, PROBE_PENDING, PROBE_ANSWERED };
 
 struct probed_node {
     struct nodes *nodes;
-    struct link_addresses addresses; /* One of its replicas; none if it has none. */
+    /* The address of one of the node's replicas; empty if the node has no replica. */
+    struct link_addresses addresses;
     struct link link;
     enum probe_state state;
-    struct node_report report; /* Its last response. */
+    struct node_report report; /* Taken from the node's last response. */
 };
 
 struct nodes {
     struct gateway *gateway;
     struct probed_node *by_id[NODE_ID_MAX + 1];
     size_t pending;
-    uint64_t asked_ms; /* When the last round began; 0: one is due. */
+    uint64_t asked_ms; /* When the last round of probes began; 0 makes the next one due at once. */
     struct list waiting;
 };
 
@@ -36,7 +38,7 @@ void nodes_open(struct gateway *gateway)
     list_init(&gateway->nodes->waiting);
 }
 
-/* Port 0: none. */
+/* Returns the client address of any replica on node `id`; its port is 0 if the node has none. */
 static struct host any_replica(const struct topology *topology, unsigned id)
 {
     for (size_t i = 0; i < topology->group_count; i++) {
@@ -97,7 +99,9 @@ static void on_status(void *context, enum status status, const struct command *r
     if (status == STATUS_OK) {
         node->report = (struct node_report){.responds = true};
     } else if (status == STATUS_TIMED_OUT) {
-        link_on_lost(&node->link); // TCP's backoff would hide the node's return.
+        // Dial anew next time, because TCP's backoff on this connection would hide the node's
+        // return.
+        link_on_lost(&node->link);
     }
     if (status == STATUS_OK &&
         body_parse(response->body, CLIENT_BODY_SIZE_MAX, &body, &json) == STATUS_OK) {
@@ -149,7 +153,8 @@ bool nodes_require(struct call *call, struct node_reports *reports, call_step *a
     if (nodes->asked_ms == 0 || call->started_ms >= nodes->asked_ms + ROUND_MS) {
         probe(nodes);
     }
-    // Without a majority, this node may be the slow one, so the last responses stand.
+    // Unless most nodes have responded, this node may be the slow one, so the nodes' previous
+    // reports stay valid.
     bool conclusive = most_have_answered(nodes);
     uint64_t end_ms = nodes->asked_ms + (conclusive ? STRAGGLER_MS : ROUND_MS);
     uint64_t now = gateway_now(call->gateway);

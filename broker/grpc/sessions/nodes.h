@@ -1,5 +1,6 @@
-/* Which nodes of the topology respond, and where they serve gRPC. They are asked only while calls
- * need to know, and never at an address that a client has named. Gateway thread. */
+/* Finds out which nodes of the topology respond, and where they serve gRPC, so that routes can
+ * leave out silent nodes. Nodes are asked only while calls need to know, and never at an address
+ * that a client has named. Gateway thread. */
 #ifndef BROKER_GRPC_SESSIONS_NODES_H
 #define BROKER_GRPC_SESSIONS_NODES_H
 
@@ -7,7 +8,9 @@
 
 struct node_report {
     bool responds;
-    struct host grpc; /* Its name, if it has one, and its IPv4 address. Port 0: none or unknown. */
+    /* The node's gRPC address: its IPv4 address, and its host name if it has one. The port is 0 if
+     * there is none or it is unknown. */
+    struct host grpc;
     uint64_t uptime_ms;
 };
 
@@ -18,13 +21,14 @@ struct node_reports {
 
 /* Sets gateway->nodes. */
 void nodes_open(struct gateway *gateway);
-/* Borrows the topology until it returns. */
+/* Updates the nodes to ask from `topology`, which is borrowed only during the call. */
 void nodes_follow(struct gateway *gateway, const struct topology *topology);
 void nodes_disconnect(struct gateway *gateway);
-/* Once the links' requests have ended. */
+/* Call once all requests to the nodes have ended. */
 void nodes_close(struct gateway *gateway);
 
-/* Waits up to 1.5 s for recent reports. False: the call will run `again`. */
+/* Fills *reports with recent reports, waiting up to 1.5 s for them. Returns false if the call has
+ * to wait; it then runs `again`. */
 bool nodes_require(struct call *call, struct node_reports *reports, call_step *again);
 
 #endif

@@ -7,17 +7,18 @@
 
 enum { ASK_TIMEOUT_MS = 1000 };
 
-/* It may outlive its call. */
+/* One round of requests for the broker groups' most urgent messages. It may outlive the call that
+ * began it. */
 struct survey {
     size_t references;
-    struct list waiting;     /* The call, */
-    struct ranking *ranking; /* and while that waits, where its results go. */
+    struct list waiting;     /* Holds the call while it waits for the responses. */
+    struct ranking *ranking; /* Receives the results; valid only while the call waits. */
 };
 
 struct question_of_rank {
     struct survey *survey;
     struct target *target;
-    bool replayed; /* It is about the retry topic. */
+    bool replayed; /* The request is about the retry topic. */
 };
 
 bool topic_is_ranked(const struct topic_view *view)
@@ -39,7 +40,8 @@ static void release(struct survey *survey)
     }
 }
 
-/* Among equals the first response wins, so the groups share the load. */
+/* Records one response in the ranking. Among equal ranks the first response wins, so that the
+ * broker groups share the load. */
 static void note(struct ranking *ranking, const struct question_of_rank *question, int32_t rank)
 {
     ranking->replays[question->target->index] |= question->replayed;
@@ -100,7 +102,8 @@ void ranking_ask(struct call *call, const struct topic_view *view, struct draft 
         if (view->shards[target->index].readable == 0 || target_avoided(target)) {
             continue;
         }
-        if (replays[target->index]) { // First, because among equals it is the older one.
+        // Ask about the retry topic first, so that its message, which is the older one, wins a tie.
+        if (replays[target->index]) {
             ask(call, (struct question_of_rank){survey, target, true}, of_retry_topic);
         }
         ask(call, (struct question_of_rank){survey, target, false}, notification);

@@ -125,8 +125,9 @@ void sessions_expire(struct connection *connection)
         if (session->references == 1) {
             session_close(session);
         } else {
-            leases_drop(
-                &session->leases); // An open stream does not prove that the client is alive.
+            // Stop renewing an idle client's messages, because an open stream does not prove that
+            // it is alive.
+            leases_drop(&session->leases);
         }
     }
 }
@@ -140,7 +141,8 @@ void sessions_disconnect(struct connection *connection)
     map_close(&connection->sessions);
 }
 
-/* Another client owns that lite topic. Without this notice, the broker sends another one later. */
+/* Tells the client that another client has taken over its lite topic. If this notice is dropped,
+ * the broker sends another one later. */
 static void tell_lost(struct session *session, struct slice name)
 {
     if (session->telemetry == NULL || session->connection == NULL ||
@@ -250,7 +252,9 @@ void session_subscribe(struct session *session, struct slice group,
     buf_clear(&session->consumer_heartbeat);
     heartbeat_encode(&heartbeat, &session->consumer_heartbeat);
     if (session->consumer_heartbeat.size > CLIENT_BODY_SIZE_MAX) {
-        buf_close(&session->consumer_heartbeat); // Its next Heartbeat registers the group alone.
+        // Drop a subscription that is too large. The client's next Heartbeat call then registers
+        // only its consumer group.
+        buf_close(&session->consumer_heartbeat);
     }
     arena_close(&arena);
     recharge(session);
@@ -277,11 +281,13 @@ static void send_heartbeat(struct call *call, const struct buf *body)
 void session_register(struct call *call)
 {
     struct session *session = call->session;
-    session->routed_ms = gateway_now(call->gateway); // SDKs register at their routes' endpoints.
+    // SDKs register at the endpoints that their routes name, so a route leads to this connection.
+    session->routed_ms = gateway_now(call->gateway);
     if (session->consumer_heartbeat.size > 0) {
         send_heartbeat(call, &session->consumer_heartbeat);
     }
-    // Without a stream, a producer would use up transaction checks that cannot reach it.
+    // Register a producer only while it has a Telemetry stream. Otherwise it would use up
+    // check-backs that cannot reach it.
     if (session->telemetry == NULL || session->published.count == 0) {
         return;
     }
@@ -308,7 +314,8 @@ static void leave_group(struct call *call, const char *field, struct slice group
     notify_all(call, &draft);
 }
 
-/* A consumer that has not said so loses its lite topics when it has been silent for long. */
+/* Removes the consumer's lite subscriptions at once. Without this request, brokers remove them only
+ * after the consumer has been silent for long. */
 static void leave_lite_topics(struct call *call, struct slice consumer_group)
 {
     const struct cached_group *group = &call->session->group;

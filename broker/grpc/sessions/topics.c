@@ -11,11 +11,14 @@ enum {
     VIEWS_MAX = 16384,
     REFRESH_AFTER_MS = 2000,
     STALE_AFTER_MS = 10000,
-    EXPIRE_AFTER_MS = 120000, /* SDKs query their routes every 30 seconds. */
+    /* A topic that is unused this long leaves the cache. SDKs query their routes every 30
+     * seconds. */
+    EXPIRE_AFTER_MS = 120000,
     QUERY_TIMEOUT_MS = 1000,
     RETRY_PAUSE_MS = 100,
     ROUTE_STALE_AFTER_MS = 3000,
-    ROUTE_WAIT_MS = 200, /* Sends go on without a nameserver. */
+    /* How long a call waits for a nameserver's route before it goes on without one. */
+    ROUTE_WAIT_MS = 200,
 };
 
 struct query {
@@ -96,7 +99,8 @@ static void refresh(struct topic_view *view)
     }
 }
 
-/* A group that the route omits stays as it was. */
+/* Records which broker groups the route closes to writes. A group that the route omits keeps its
+ * previous state. */
 static void on_route(void *context, enum status status, const struct command *response)
 {
     struct topic_view *view = context;
@@ -248,7 +252,7 @@ static int32_t jump_hash(uint64_t key, int32_t buckets)
     return (int32_t)bucket;
 }
 
-/* Which write queues are candidates, from the most to the fewest. */
+/* The sets of write queues to choose from, from the largest to the smallest. */
 enum candidates { QUEUES_CONFIGURED, QUEUES_PERMITTED, QUEUES_HEALTHY };
 
 static struct target *choose_among(struct topic_view *view, enum candidates candidates,
@@ -267,7 +271,8 @@ static struct target *choose_among(struct topic_view *view, enum candidates cand
     if (total == 0) {
         return NULL;
     }
-    // The keys of a barred group share a range of buckets, so their second choice hashes anew.
+    // The second choice inverts the hash. The keys of a group that is closed to writes share a
+    // range of buckets, and the same hash would not spread them.
     uint64_t hash = (uint64_t)java_hash_code(key);
     *queue_id = key.size > 0 ? jump_hash(candidates == QUEUES_CONFIGURED ? hash : ~hash, total)
                              : (int32_t)(view->rotation++ % (uint64_t)total);

@@ -1,8 +1,9 @@
-/* A cache of each topic's queues, and the choice of a queue. Gateway thread.
+/* A cache of each topic's queues, and the choice of a queue for a message. Gateway thread.
  *
- * It asks the broker groups, not a nameserver: a route omits a group that is down, which would
- * move FIFO keys. A group that does not respond keeps its last known queues. The nameserver's
- * route adds only where writes are barred, as by `mqadmin wipeWritePerm` or brokerPermission. */
+ * The cache asks the broker groups, not a nameserver, because a route omits a group that is down,
+ * which would move FIFO keys. A group that does not respond keeps its last known queues. The
+ * nameserver's route only tells which groups are closed to writes, as by `mqadmin wipeWritePerm` or
+ * brokerPermission. */
 #ifndef BROKER_GRPC_SESSIONS_TOPICS_H
 #define BROKER_GRPC_SESSIONS_TOPICS_H
 
@@ -10,25 +11,30 @@
 
 enum shard_state { SHARD_UNKNOWN, SHARD_ABSENT, SHARD_PRESENT };
 
-/* A topic's part in one broker group. Counts are 0 where its permission forbids the use. */
+/* A topic's queues in one broker group. `readable` and `writable` are 0 if the topic's permission
+ * forbids that use. */
 struct shard {
     enum shard_state state;
     int32_t readable;
     int32_t writable;
-    int32_t configured;   /* Whatever the permission. */
-    Pb__MessageType type; /* UNSPECIFIED: all types. */
+    int32_t configured; /* The number of queues, regardless of the topic's permission. */
+    /* The message type that the topic accepts; UNSPECIFIED if the topic has no type. */
+    Pb__MessageType type;
 };
 
 struct topic_view {
     struct map_node node;
     struct name name;
     struct gateway *gateway;
-    struct shard shards[TARGETS_MAX]; /* By target index. */
-    bool barred[TARGETS_MAX];         /* The route has no write permission there. */
-    bool routing;                     /* A nameserver has yet to respond. */
+    /* The topic's queues in each broker group, by target index. */
+    struct shard shards[TARGETS_MAX];
+    /* Whether the nameserver's route denies writes to each broker group, by target index. */
+    bool barred[TARGETS_MAX];
+    bool routing; /* A route request to a nameserver is under way. */
     uint64_t route_asked_ms;
-    uint64_t routed_ms;    /* When the last route request that has ended began. */
-    size_t pending;        /* Responses of the current refresh. */
+    uint64_t routed_ms; /* The start time of the last route request that has ended. */
+    /* The number of broker groups that have yet to respond to the current refresh. */
+    size_t pending;
     uint64_t asked_ms;     /* When the current or last refresh began. */
     uint64_t refreshed_ms; /* When the last complete refresh began. */
     struct list waiting;
@@ -36,35 +42,39 @@ struct topic_view {
 };
 
 enum topic_need {
-    TOPIC_ASKED,    /* CACHED, or the groups were asked after the call began and none has it. */
-    TOPIC_CACHED,   /* Some group has the topic. */
-    TOPIC_ROUTED,   /* And its route is recent, unless the nameserver is slow. */
-    TOPIC_FRESH,    /* ROUTED, and the groups were asked after the call began. */
-    TOPIC_COMPLETE, /* ROUTED, and every group's part is known and recent. */
+    /* Like TOPIC_CACHED, but also met if the groups were asked after the call began and none has
+     * the topic. */
+    TOPIC_ASKED,
+    TOPIC_CACHED, /* At least one broker group is known to have the topic. */
+    /* TOPIC_CACHED, and the nameserver's route is recent, unless the nameserver is slow. */
+    TOPIC_ROUTED,
+    TOPIC_FRESH,    /* TOPIC_ROUTED, and the broker groups were asked after the call began. */
+    TOPIC_COMPLETE, /* TOPIC_ROUTED, and the queues in every broker group are known and recent. */
 };
 
-/* The view, valid during this step. NULL if the call has failed, or will run `again`. */
+/* Returns the topic's view if it meets `need`; the view is valid during this step. Returns NULL if
+ * it has failed the call, or if the call has to wait and will run `again`. */
 struct topic_view *topics_require(struct call *call, struct slice name, enum topic_need need,
                                   call_step *again);
 
-/* The same, from groups that were asked at since_ms or later. */
+/* Like topics_require(), but the broker groups must have been asked at `since_ms` or later. */
 struct topic_view *topics_require_since(struct call *call, struct slice name, enum topic_need need,
                                         uint64_t since_ms, call_step *again);
 
-/* The group has responded that it lacks the topic. */
+/* Records that `target` has responded that it lacks the topic. */
 void topics_note_absent(struct gateway *gateway, struct slice name, const struct target *target);
 
-/* The number of queues that producers may use there. */
+/* Returns the number of the topic's queues that producers may use in the broker group `target`. */
 static inline int32_t topic_writable(const struct topic_view *view, const struct target *target)
 {
     return view->barred[target->index] ? 0 : view->shards[target->index].writable;
 }
 
-/* Drop unused views; all, if the gateway is closing. */
+/* Drops the cached topics that are unused, or all of them if the gateway is closing. */
 void topics_expire(struct gateway *gateway);
 
-/* Choose by the FIFO key, or in rotation if it is empty. NULL if no queue is writable. Barring a
- * group moves only its own keys. */
+/* Chooses a queue by the FIFO key, or in rotation if the key is empty. Returns NULL if no queue is
+ * writable. Closing a broker group to writes moves only that group's keys. */
 struct target *topic_choose_queue(struct topic_view *view, struct slice key, int32_t *queue_id);
 
 #endif

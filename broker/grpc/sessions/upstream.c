@@ -23,7 +23,8 @@ static void on_response(void *context, enum status status, const struct command 
         substitute.remark = slice_text(status_text(status));
         response = &substitute;
     }
-    // One client's short deadline says nothing about the group, and must not steer other clients.
+    // A timeout under a client's short deadline says nothing about the broker group, so it must not
+    // make other clients avoid the group.
     bool impatient = status == STATUS_TIMED_OUT && call->timeout_ms < SLOW_MS;
     if (upstream_unavailable(response) && !call_cancelled(call) && !impatient) {
         target_avoid(call->target);
@@ -52,11 +53,13 @@ void upstream_ask_within(struct call *call, struct target *target, struct draft 
     call->target = target;
     call->on_response = step;
     if (remaining_ms == 0) {
-        // The client may have retried already, and a late send would break its order.
+        // Send nothing after the deadline. The client may have retried already, and a late send
+        // would break its order.
         on_response(call, STATUS_TIMED_OUT, NULL);
         return;
     }
-    // A request that outlasts its call would be a duplicate, or take messages for nobody.
+    // Limit how long a quota may delay the request. A send that outlasts its call would be a
+    // duplicate, and a pop would take messages that nobody receives.
     if (is_throttled(draft->command.code)) {
         draft_number(draft, FIELD_DELAY_MAX, (int64_t)(remaining_ms / DELAY_DIVISOR));
     }
@@ -104,7 +107,8 @@ static Pb__Code code_of(const struct command *response)
         return response->code == UPSTREAM_TIMED_OUT ? PB__CODE__PROXY_TIMEOUT
                                                     : PB__CODE__HA_NOT_AVAILABLE;
     }
-    // Remoting has one code for access control and for a feature that is switched off.
+    // Check the exact status first, because remoting uses one response code both for denied access
+    // and for a feature that is switched off.
     if (response_status(response) == STATUS_DENIED) {
         return PB__CODE__UNAUTHORIZED;
     }
@@ -133,7 +137,8 @@ static void set_question(struct call *call, struct question question, call_step 
     call->then = then;
 }
 
-/* False if it has passed the call on. */
+/* Returns true if the request succeeded and the call is still wanted. Otherwise it schedules
+ * `again` or fails the call, and the caller must not touch the call. */
 static bool succeeded(struct call *call, const struct command *response, call_step *again)
 {
     if (response->code == RESPONSE_SUCCESS && !call_cancelled(call)) {

@@ -7,8 +7,11 @@
 enum {
     POLL_MS = 5000,
     POLL_TIMEOUT_MS = 2 * POLL_MS,
-    POLL_MIN_MS = 100,  /* Polling again after a faster empty response would spin. */
-    WATCHES_MAX = 1024, /* Of a session. Further receives rely on their timers. */
+    /* An empty response that comes sooner than this wakes no call, because polling again at once
+     * would spin. */
+    POLL_MIN_MS = 100,
+    /* The most watches of one session. Further receives just wait for their timers. */
+    WATCHES_MAX = 1024,
 };
 
 struct watch {

@@ -1,11 +1,12 @@
 /* Waits for messages in all broker groups of a topic without taking any. A client's receives share
- * one NOTIFICATION for each group, since a request cannot be withdrawn. Gateway thread. */
+ * one NOTIFICATION request for each group, since a request cannot be withdrawn. Gateway thread. */
 #ifndef BROKER_GRPC_SESSIONS_WATCH_H
 #define BROKER_GRPC_SESSIONS_WATCH_H
 
 #include "broker/grpc/sessions/topics.h"
 
-/* Run `step` when a group may have a message, or after `ms`. The draft says what to watch. */
+/* Runs `step` when a broker group may have a message, or after `ms`. `notification` names the
+ * topic, consumer group and filter to watch. */
 void watch_wait(struct call *call, const struct topic_view *view, struct draft *notification,
                 uint64_t ms, call_step *step);
 

@@ -6,7 +6,8 @@ enum {
     /* The last quarter of the gateway's budget is for connections that hold less than this. */
     MODEST_HELD_MAX = 16 * 1024 * 1024,
     ANONYMOUS_HELD_MAX = 64 * 1024 * 1024,
-    /* Always enough to authenticate, whatever other anonymous connections hold. */
+    /* An anonymous connection may always hold this much, which is enough to authenticate, whatever
+     * the others hold. */
     ANONYMOUS_HELD_MIN = 64 * 1024,
 };
 

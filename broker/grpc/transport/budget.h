@@ -7,14 +7,16 @@
 /* Whether the connection may hold `size` more bytes. */
 bool budget_allows(const struct connection *connection, size_t size);
 
-/* Whether to stop fetching messages for it, which leaves capacity for acknowledgements. */
+/* Returns true if the gateway should stop fetching messages for the connection, so that memory is
+ * left for acknowledgements. */
 bool budget_congested(const struct connection *connection);
 
-/* Set what one holder is charged. The connection is NULL once it has closed. */
+/* Changes the bytes charged to one call or session from *charged to `size`. `connection` is NULL
+ * once it has closed. */
 void budget_charge(struct gateway *gateway, struct connection *connection, size_t *charged,
                    size_t size);
 
-/* The connection has authenticated. */
+/* Call when the connection has authenticated, which lifts the limits on anonymous connections. */
 void budget_admit(struct connection *connection);
 
 #endif

@@ -4,11 +4,14 @@
 #include <stdlib.h>
 
 enum {
-    PREFIX_SIZE = 5,                /* A compression flag and a length. */
-    REQUEST_SIZE_MAX = 1024 * 1024, /* Besides a message body. */
+    PREFIX_SIZE = 5, /* The prefix of a gRPC message: a compression flag and a length. */
+    /* The largest request, not counting the allowance for a message body. */
+    REQUEST_SIZE_MAX = 1024 * 1024,
     CALL_OVERHEAD = 10 * 1024,
-    HEADER_OVERHEAD = 32,        /* As HTTP/2 counts it. */
-    TRANSFER_TIMEOUT_MS = 60000, /* To send a request, or to read a response. */
+    /* The bytes that HTTP/2 adds for each header when it measures a header list. */
+    HEADER_OVERHEAD = 32,
+    /* The time that a client has to send its request, or to read the response. */
+    TRANSFER_TIMEOUT_MS = 60000,
     TIMEOUT_DEFAULT_MS = 30000,
     TIMEOUT_MAX_MS = 3600 * 1000,
     DEADLINE_MARGIN_MS = 200,
@@ -264,7 +267,8 @@ void call_on_input_end(struct call *call)
 {
     call->input_ended = true;
     if (call->state == CALL_READING) {
-        // After a freeze, the client's cancellation is further on in the same input.
+        // Read the request from a timer, after the rest of the input. If this node was frozen, the
+        // client's cancellation follows in the same input.
         start_timer(call, 0, read_request);
     }
 }
@@ -300,7 +304,8 @@ void call_on_connection_close(struct call *call)
     call_on_stream_close(call);
 }
 
-/* The protocol's codes are HTTP's times 100. An empty poll is not an error. */
+/* Classifies the response's status for the statistics. The protocol's codes are HTTP's times 100.
+ * An empty poll does not count as an error. */
 static void note_result(struct call *call, const ProtobufCMessage *message)
 {
     const ProtobufCFieldDescriptor *first = &message->descriptor->fields[0];
@@ -404,7 +409,8 @@ void calls_wake_long_polls(struct connection *connection)
 void calls_run_due(struct gateway *gateway)
 {
     uint64_t now = gateway_now(gateway);
-    uint64_t end = gateway->timer_sequence; // Timers started from here on wait for the next turn.
+    // Timers that the steps below start wait for the next loop iteration.
+    uint64_t end = gateway->timer_sequence;
     struct heap_node *first;
     while ((first = heap_first(&gateway->timers)) != NULL && first->due <= now &&
            first->tie < end) {

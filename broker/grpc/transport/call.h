@@ -1,17 +1,22 @@
 /* One gRPC call: its metadata, message framing, timer and lifetime. Gateway thread.
  *
- * A method runs as a chain of steps. Each step ends by passing the call on exactly once: to
- * call_wait(), call_read_next(), a function of upstream.h, a job of jobs.h, or one that finishes
- * it. The call may be freed by then, so the step must not touch it afterwards. */
+ * The gateway never blocks, so a method runs as a chain of steps. Each step ends by passing the
+ * call on exactly once: to call_wait(), call_read_next(), a function of upstream.h, a job of
+ * jobs.h, or a function that finishes the call. The call may be freed by then, so the step must not
+ * touch it afterwards. */
 #ifndef BROKER_GRPC_TRANSPORT_CALL_H
 #define BROKER_GRPC_TRANSPORT_CALL_H
 
 #include "broker/grpc/format/proto.h"
 #include "broker/grpc/transport/connection.h"
 
-enum { CALL_HEADERS_MAX = 16 * 1024, CALL_ENTRIES_MAX = 256 /* Messages or acks in a request. */ };
+enum {
+    CALL_HEADERS_MAX = 16 * 1024,
+    CALL_ENTRIES_MAX = 256 /* The most messages or acknowledgements in one request. */
+};
 
-/* Failures of the transport. The service's own travel in the response, under GRPC_OK. */
+/* Status codes for failures of the gRPC transport. MessagingService's own errors travel in the
+ * response message, under GRPC_OK. */
 enum grpc_status {
     GRPC_OK = 0,
     GRPC_DEADLINE_EXCEEDED = 4,
@@ -21,10 +26,12 @@ enum grpc_status {
 };
 
 enum call_state {
-    CALL_READING,  /* Until a request is complete. */
-    CALL_RUNNING,  /* In a step, or waiting for a broker. It outlives its stream in this state. */
-    CALL_WAITING,  /* In call_wait(). */
-    CALL_FINISHED, /* Until the client has read the response. */
+    CALL_READING, /* The call waits for a complete request. */
+    /* The call is in a step, or waits for a broker. In this state it is not freed when its stream
+     * closes. */
+    CALL_RUNNING,
+    CALL_WAITING,  /* The call is paused by call_wait(). */
+    CALL_FINISHED, /* The call waits for the client to read the response. */
 };
 
 struct call;
@@ -34,7 +41,8 @@ typedef void call_response_step(struct call *call, const struct command *respons
 enum method_kind {
     METHOD_UNARY,
     METHOD_LONG_POLL,
-    METHOD_STREAM, /* Runs once without a request when the stream opens, then for each request. */
+    /* The method runs once without a request when the stream opens, and then for each request. */
+    METHOD_STREAM,
 };
 
 struct method {
@@ -42,20 +50,23 @@ struct method {
     enum method_kind kind;
     const ProtobufCMessageDescriptor *request;
     call_step *run;
-    bool carries_body; /* Its request may be larger by maxMessageSize. */
+    /* The request carries messages, so it may exceed the usual size limit by maxMessageSize. */
+    bool carries_body;
 };
 
 /* How much of a response has gone to the socket. */
 enum call_sent { CALL_SENT_NOTHING, CALL_SENT_PART, CALL_SENT_ALL };
 
-/* Something whose fate depends on whether the response reaches the client. */
+/* A hook for data, such as popped messages, whose handling depends on whether the response reaches
+ * the client. */
 struct call_cargo {
-    void (*settle)(struct call_cargo *cargo, enum call_sent sent); /* Called once. */
+    /* Called once, with how much of the response was sent. */
+    void (*settle)(struct call_cargo *cargo, enum call_sent sent);
 };
 
 struct call {
     struct gateway *gateway;
-    struct connection *connection; /* NULL once it has closed. */
+    struct connection *connection; /* NULL once the connection has closed. */
     struct list in_connection;
     int32_t stream_id; /* 0 once the stream has closed. */
     enum call_state state;
@@ -68,15 +79,16 @@ struct call {
     struct slice language;
     struct slice authorization;
     struct slice date_time;
-    struct serial serial; /* An agent's. */
-    struct ticket ticket; /* The gateway's, for a send without that. */
-    bool repeated;        /* By an agent, without a serial. */
+    struct serial serial; /* The serial that an agent attached to the call, if any. */
+    struct ticket ticket; /* The gateway's own serial, for a send that has none from an agent. */
+    bool repeated;        /* An agent marked the call as a repeat, without a serial. */
     size_t header_size;
     bool is_post;
     bool is_grpc;
     uint64_t timeout_ms;
     uint64_t started_ms;
-    uint64_t deadline_ms; /* Shortly before the client's. */
+    /* When the gateway gives up, which is shortly before the client's own deadline. */
+    uint64_t deadline_ms;
 
     struct buf in;
     size_t in_start;
@@ -85,27 +97,29 @@ struct call {
     size_t out_start;
     bool responding;
     struct call_cargo *cargo; /* May be NULL. */
-    enum call_result result;  /* By the last status written. */
+    /* The outcome for the statistics, from the last error status that was written. */
+    enum call_result result;
     enum grpc_status grpc_status;
     const char *grpc_message;
 
-    struct arena arena; /* The request, the method's state and the response. */
+    struct arena arena; /* Holds the request, the method's state and the response. */
     void *request;
-    size_t request_size; /* With call_hold(). */
-    void *work;          /* The method's state. */
+    /* The memory of the decoded request, plus any bytes added by call_hold(). */
+    size_t request_size;
+    void *work; /* The method's state. */
 
     struct heap_node timer;
     struct list in_queue;
     call_step *resume;
-    /* Of upstream.c. */
+    /* The next four members belong to upstream.c. */
     struct target *target;
     call_response_step *on_response;
     call_step *then;
     struct question *question;
-    struct group_load *group_load; /* Of consumer_group.c. */
+    struct group_load *group_load; /* Belongs to consumer_group.c. */
 };
 
-/* Events of the stream. */
+/* http2.c calls these functions for the events of a call's stream. */
 struct call *call_new(struct connection *connection, int32_t stream_id);
 void call_on_header(struct call *call, struct slice name, struct slice value);
 void call_on_headers_end(struct call *call);
@@ -122,30 +136,31 @@ static inline bool call_cancelled(const struct call *call)
     return call->stream_id == 0;
 }
 
-/* Until the deadline; 0 if the call is cancelled. */
+/* Returns the time left until the call's deadline; 0 if the call is cancelled. */
 uint64_t call_remaining_ms(const struct call *call);
 
 /* Count bytes that a step has put into the arena against the connection's budget. */
 void call_hold(struct call *call, size_t size);
 
-/* Queue a message of the response. Copies. */
+/* Encodes a message, and queues it as part of the response. */
 void call_write(struct call *call, const ProtobufCMessage *message);
 
-/* Finish: with what was written, with a last message, or with a status alone. */
+/* These functions finish the call: with what has been written, with one last message, or with only
+ * a status. */
 void call_finish(struct call *call);
 void call_reply(struct call *call, const ProtobufCMessage *message);
 void call_reply_status(struct call *call, Pb__Status *status);
 #define CALL_FAIL(call, code, ...)                                                                 \
     call_reply_status(call, proto_status(&(call)->arena, PB__CODE__##code, __VA_ARGS__))
 
-/* Run `step` after `ms`, or earlier by calls_wake(queue); never if the call is cancelled.
- * The queue may be NULL. */
+/* Runs `step` after `ms`, or earlier if calls_wake() is called on `queue`, which may be NULL. The
+ * step never runs if the call is cancelled. */
 void call_wait(struct call *call, struct list *queue, uint64_t ms, call_step *step);
-/* Empties the queue. The steps run later. */
+/* Wakes all calls in the queue, and empties it. Their steps run later, not within this function. */
 void calls_wake(struct list *queue);
 void calls_wake_long_polls(struct connection *connection);
 
-/* Of a client stream: free the request and wait for the next. */
+/* For a streaming method: frees the current request, and waits for the next one. */
 void call_read_next(struct call *call);
 
 #endif

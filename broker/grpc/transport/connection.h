@@ -4,9 +4,9 @@
 
 #include "broker/grpc/gateway_state.h"
 
-/* What a call does to its stream, which must be open. */
+/* The operations that a call performs on its HTTP/2 stream, which must be open. */
 struct stream_ops {
-    void (*respond)(struct call *call); /* The call has new output, or has finished. */
+    void (*respond)(struct call *call); /* Called when the call has new output, or has finished. */
     void (*reset)(struct call *call);
 };
 
@@ -19,12 +19,16 @@ struct connection {
     struct host peer;
     struct nghttp2_session *http2;
     struct discarded_streams discarded;
-    struct list calls;   /* Including cancelled ones that are still running. */
-    struct map sessions; /* By client id: the clients of a process may share a connection. */
-    size_t held;         /* Bytes. */
-    uint64_t go_away_ms; /* When http2_dismiss() takes its second step; 0: not dismissed. */
-    bool anonymous;      /* It has yet to authenticate. */
-    bool failed;         /* nghttp2 may not be run again. */
+    /* All calls of the connection, including cancelled ones that are still running. */
+    struct list calls;
+    /* The sessions by client id. Several clients in one process may share a connection. */
+    struct map sessions;
+    size_t held; /* The bytes held by this connection's calls and sessions. */
+    /* When to send the final GOAWAY after http2_dismiss(); 0 if the connection was not
+     * dismissed. */
+    uint64_t go_away_ms;
+    bool anonymous; /* The connection has not authenticated yet. */
+    bool failed;    /* The connection is being closed, and nghttp2 must not be run on it again. */
 };
 
 #endif

@@ -7,12 +7,14 @@
 #include <stdlib.h>
 
 enum {
-    STREAMS_MAX = 4096, /* A FIFO push consumer holds one for each queue. */
+    /* The most open streams on a connection. A FIFO push consumer holds one for each queue. */
+    STREAMS_MAX = 4096,
     STREAM_WINDOW = 1024 * 1024,
     CONNECTION_WINDOW = 8 * 1024 * 1024,
     UNWRITTEN_MAX = 256 * 1024,
     QUEUED_FRAMES_MAX = 4 * STREAMS_MAX,
-    /* A client may cancel all its streams at once, and again every second. */
+    /* The limits on stream resets let a client cancel all its streams at once, and again every
+     * second. */
     RESETS_BURST = 4 * STREAMS_MAX,
     RESETS_PER_SECOND = STREAMS_MAX,
     LOG_PERIOD_MS = 1000,
@@ -300,7 +302,8 @@ static void respond(struct call *call)
     struct connection *connection = call->connection;
     flush_later(connection);
     if (call->responding) {
-        nghttp2_session_resume_data(connection->http2, call->stream_id); // Harmless unless paused.
+        // Resuming is harmless if the stream's output was not paused.
+        nghttp2_session_resume_data(connection->http2, call->stream_id);
         return;
     }
     const char *status = !call->is_post ? "405" : (call->is_grpc ? "200" : "415");
@@ -319,7 +322,8 @@ static void reset(struct call *call)
 {
     struct connection *connection = call->connection;
     if (connection->gateway->ports->unwritten(connection->transport) > UNWRITTEN_MAX) {
-        fail(connection); // The client would not read the reset either.
+        // Close the connection: a client that reads nothing would not read the reset either.
+        fail(connection);
         return;
     }
     nghttp2_submit_rst_stream(connection->http2, NGHTTP2_FLAG_NONE, call->stream_id,

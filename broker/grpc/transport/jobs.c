@@ -31,7 +31,7 @@ void job_submit(struct gateway *gateway, const struct connection *connection, st
 
 void job_finished(struct gateway *gateway, struct job *job)
 {
-    // The thread goes to another connection if one waits for it.
+    // For fairness, the freed thread goes to another connection's job if one is waiting.
     struct job *next = NULL;
     list_remove(&job->link);
     LIST_FOREACH(at, &gateway->jobs_waiting)

@@ -9,14 +9,15 @@ enum { JOBS_RUNNING_MAX = 3 };
 
 /* Embedded by its owner, who sets the callbacks and keeps it until done() is called. */
 struct job {
-    void (*run)(struct job *job);  /* Any thread. */
+    void (*run)(struct job *job);  /* Does the work, on any thread. */
     void (*done)(struct job *job); /* Called once, after run(); never within job_submit(). */
     struct list link;              /* private */
-    uintptr_t connection;          /* private; it may close meanwhile. */
+    /* private; only compared, because the connection may close while the job runs. */
+    uintptr_t connection;
 };
 
 void job_submit(struct gateway *gateway, const struct connection *connection, struct job *job);
-/* For the run_job port. */
+/* The run_job port calls this on the gateway's thread, after job->run() has returned. */
 void job_finished(struct gateway *gateway, struct job *job);
 
 #endif
