@@ -5,6 +5,7 @@
 #include "common/base/config_syntax.h"
 #include "common/base/file.h"
 #include "common/base/nameserver_list.h"
+#include "common/base/scoped.h"
 #include "common/remoting/names.h"
 
 #include <errno.h>
@@ -153,27 +154,31 @@ static const char *take_line(const struct config_line *line, struct common_optio
 static enum cli_exit load(struct cli *cli, const char *name, struct common_options *options,
                           struct arena *arena)
 {
-    struct buf text = {0};
-    struct config_line line;
-    const char *path = path_of(arena, name, SUFFIX);
     enum cli_exit code = check_name(cli, name);
-    enum status status = code == CLI_OK ? file_read(path, FILE_SIZE_MAX, &text) : STATUS_OK;
+    if (code != CLI_OK) {
+        return code;
+    }
+    SCOPED(buf_close) struct buf text = {0};
+    const char *path = path_of(arena, name, SUFFIX);
+    enum status status = file_read(path, FILE_SIZE_MAX, &text);
+    if (status == STATUS_NOT_FOUND) {
+        return cli_fail(cli, CLI_USAGE, "no such profile: %s (see raftmq profile list)", name);
+    }
     if (status != STATUS_OK) {
-        return status == STATUS_NOT_FOUND
-                   ? cli_fail(cli, CLI_USAGE, "no such profile: %s (see raftmq profile list)", name)
-                   : cli_fail(cli, CLI_USAGE, "%s cannot be read", path);
+        return cli_fail(cli, CLI_USAGE, "%s cannot be read", path);
     }
-    struct config_reader reader = {.rest = buf_slice(&text)};
-    while (code == CLI_OK && config_reader_next(&reader, &line)) {
+    SCOPED(config_reader_close) struct config_reader reader = {.rest = buf_slice(&text)};
+    struct config_line line;
+    while (config_reader_next(&reader, &line)) {
         const char *error = take_line(&line, options, arena);
-        code =
-            error == NULL ? code : cli_fail(cli, CLI_USAGE, "%s:%u: %s", path, line.number, error);
+        if (error != NULL) {
+            return cli_fail(cli, CLI_USAGE, "%s:%u: %s", path, line.number, error);
+        }
     }
-    config_reader_close(&reader);
-    buf_close(&text);
-    return code == CLI_OK && options->nameservers == NULL
-               ? cli_fail(cli, CLI_USAGE, "%s lacks namesrv", path)
-               : code;
+    if (options->nameservers == NULL) {
+        return cli_fail(cli, CLI_USAGE, "%s lacks namesrv", path);
+    }
+    return CLI_OK;
 }
 
 static void fill_in(struct common_options *to, const struct common_options *from,
@@ -228,10 +233,11 @@ static enum cli_exit save(struct cli *cli, const char *name, const char *suffix,
                           struct arena *arena)
 {
     const char *path = path_of(arena, name, suffix);
-    return file_make_directories(path_of(arena, "", "")) == STATUS_OK &&
-                   file_replace(path, text) == STATUS_OK
-               ? CLI_OK
-               : cli_fail(cli, CLI_FAILED, "cannot write %s: %s", path, strerror(errno));
+    if (file_make_directories(path_of(arena, "", "")) != STATUS_OK ||
+        file_replace(path, text) != STATUS_OK) {
+        return cli_fail(cli, CLI_FAILED, "cannot write %s: %s", path, strerror(errno));
+    }
+    return CLI_OK;
 }
 
 static enum cli_exit spell(struct cli *cli, const struct common_options *options,
@@ -259,52 +265,61 @@ static enum cli_exit spell(struct cli *cli, const struct common_options *options
 static enum cli_exit run_set(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct common_options *options = opaque;
-    struct arena arena = {0};
-    struct buf text = {0};
     enum cli_exit code = check_name(cli, arguments[0]);
-    if (code == CLI_OK && (options->nameservers == NULL || options->profile != NULL)) {
-        code = cli_fail(cli, CLI_USAGE, "a profile needs --namesrv, and takes no --profile");
+    if (code != CLI_OK) {
+        return code;
     }
-    code = code == CLI_OK ? spell(cli, options, &arena, &text) : code;
-    code = code == CLI_OK ? save(cli, arguments[0], SUFFIX, buf_slice(&text), &arena) : code;
-    if (code == CLI_OK) {
-        output_line(cli->out, "Wrote %s. `raftmq profile use %s` makes it the current profile.",
-                    path_of(&arena, arguments[0], SUFFIX), arguments[0]);
+    if (options->nameservers == NULL || options->profile != NULL) {
+        return cli_fail(cli, CLI_USAGE, "a profile needs --namesrv, and takes no --profile");
     }
-    buf_close(&text);
-    arena_close(&arena);
-    return code;
+    SCOPED(arena_close) struct arena arena = {0};
+    SCOPED(buf_close) struct buf text = {0};
+    code = spell(cli, options, &arena, &text);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = save(cli, arguments[0], SUFFIX, buf_slice(&text), &arena);
+    if (code != CLI_OK) {
+        return code;
+    }
+    output_line(cli->out, "Wrote %s. `raftmq profile use %s` makes it the current profile.",
+                path_of(&arena, arguments[0], SUFFIX), arguments[0]);
+    return CLI_OK;
 }
 
 static enum cli_exit run_use(struct cli *cli, const void *options, char **arguments)
 {
-    struct arena arena = {0};
+    SCOPED(arena_close) struct arena arena = {0};
     struct common_options stored = {0};
     (void)options;
     enum cli_exit code = arguments[0] == NULL ? CLI_OK : load(cli, arguments[0], &stored, &arena);
-    code = code == CLI_OK ? save(cli, CURRENT, "", slice_text(arguments[0]), &arena) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = save(cli, CURRENT, "", slice_text(arguments[0]), &arena);
     if (code == CLI_OK && nameservers_of_environment() != NULL) {
         cli_fail(cli, code, "RAFTMQ_NAMESRV or NAMESRV_ADDR is set, so no current profile applies");
     }
-    arena_close(&arena);
     return code;
 }
 
 static enum cli_exit run_delete(struct cli *cli, const void *options, char **arguments)
 {
-    struct arena arena = {0};
+    SCOPED(arena_close) struct arena arena = {0};
     const char *current = current_name(&arena);
     (void)options;
     enum cli_exit code = check_name(cli, arguments[0]);
-    if (code == CLI_OK && unlink(path_of(&arena, arguments[0], SUFFIX)) != 0) {
-        code = cli_fail(cli, errno == ENOENT ? CLI_NOT_FOUND : CLI_FAILED, "profile %s: %s",
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (unlink(path_of(&arena, arguments[0], SUFFIX)) != 0) {
+        return cli_fail(cli, errno == ENOENT ? CLI_NOT_FOUND : CLI_FAILED, "profile %s: %s",
                         arguments[0], strerror(errno));
     }
-    if (code == CLI_OK && current != NULL && strcmp(current, arguments[0]) == 0) {
-        code = save(cli, CURRENT, "", slice_text(""), &arena);
+    if (current != NULL && strcmp(current, arguments[0]) == 0) {
+        return save(cli, CURRENT, "", slice_text(""), &arena);
     }
-    arena_close(&arena);
-    return code;
+    return CLI_OK;
 }
 
 static enum cli_exit run_list(struct cli *cli, const void *opaque, char **arguments)

@@ -48,7 +48,10 @@ enum status agent_metrics_start(struct agent_metrics *metrics, const struct agen
     const struct http_options options = {metrics->config, agent->options.log, listen, handle,
                                          metrics};
     enum status status = config_set(metrics->config, port);
-    return status == STATUS_OK ? http_server_start(&options, &metrics->server) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return http_server_start(&options, &metrics->server);
 }
 
 void agent_metrics_stop(struct agent_metrics *metrics)

@@ -144,6 +144,32 @@ static void on_other_reply(struct bench *bench, struct bench_conn *conn,
     poll_queue(bench, conn, consumer, queue);
 }
 
+static enum cli_exit measure(struct bench *bench, const struct bench_send_options *options,
+                             const struct route *route)
+{
+    struct latency_bench *latency = bench->context;
+    enum cli_exit code = bench_aim(bench, route, true);
+    if (code != CLI_OK) {
+        return code;
+    }
+    latency->consumers = mem_zalloc(bench->target_count * sizeof *latency->consumers);
+    bench_send_template(&latency->send, &options->common, options->topic, false);
+    bench_sign_template(bench, &latency->send);
+    bench_pull_template(&latency->pull, options, true);
+    bench_sign_template(bench, &latency->pull);
+    code = bench_run(bench);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (bench->total.done == 0) {
+        json_decref(bench_result(bench));
+        return cli_fail(bench->cli, CLI_UNREACHABLE,
+                        "no message reached the consumer during the run");
+    }
+    bench_print(bench, bench_result(bench));
+    return CLI_OK;
+}
+
 enum cli_exit bench_latency(struct cli *cli, const void *opaque, char **arguments)
 {
     (void)arguments;
@@ -154,21 +180,8 @@ enum cli_exit bench_latency(struct cli *cli, const void *opaque, char **argument
     struct latency_bench latency = {0};
     struct bench *bench = bench_new(cli, options, &kind, &latency);
     enum cli_exit code = route_find(cli, options->topic, &route);
-    code = code == CLI_OK ? bench_aim(bench, &route, true) : code;
     if (code == CLI_OK) {
-        latency.consumers = mem_zalloc(bench->target_count * sizeof *latency.consumers);
-        bench_send_template(&latency.send, &options->common, options->topic, false);
-        bench_sign_template(bench, &latency.send);
-        bench_pull_template(&latency.pull, options, true);
-        bench_sign_template(bench, &latency.pull);
-        code = bench_run(bench);
-    }
-    if (code == CLI_OK && bench->total.done == 0) {
-        json_decref(bench_result(bench));
-        code = cli_fail(cli, CLI_UNREACHABLE, "no message reached the consumer during the run");
-    }
-    if (code == CLI_OK) {
-        bench_print(bench, bench_result(bench));
+        code = measure(bench, options, &route);
     }
     frame_template_close(&latency.send);
     frame_template_close(&latency.pull);

@@ -241,6 +241,29 @@ static bool on_reply(struct bench *bench, struct bench_conn *conn, uint32_t slot
     return round->acks_open == 0;
 }
 
+static enum cli_exit measure(struct bench *bench, const struct bench_send_options *options,
+                             const struct route *route)
+{
+    struct pop_bench *pop = bench->context;
+    enum cli_exit code = bench_aim(bench, route, false);
+    if (code != CLI_OK) {
+        return code;
+    }
+    size_t slots = (size_t)(options->common.connections * options->common.depth);
+    pop->passes = mem_zalloc(bench->target_count * sizeof *pop->passes);
+    pop->rounds = mem_zalloc(bench->target_count * slots * sizeof *pop->rounds);
+    code = bench_run(bench);
+    if (code != CLI_OK) {
+        return code;
+    }
+    bench_print(bench, bench_result(bench));
+    if (pop->out_of_passes) {
+        (void)cli_fail(bench->cli, CLI_OK,
+                       "--repeat stopped after %d passes; fill the topic further", PASSES_MAX);
+    }
+    return CLI_OK;
+}
+
 enum cli_exit bench_pop(struct cli *cli, const void *opaque, char **arguments)
 {
     (void)arguments;
@@ -250,19 +273,8 @@ enum cli_exit bench_pop(struct cli *cli, const void *opaque, char **arguments)
     struct pop_bench pop = {0};
     struct bench *bench = bench_new(cli, options, &kind, &pop);
     enum cli_exit code = route_find(cli, options->topic, &route);
-    code = code == CLI_OK ? bench_aim(bench, &route, false) : code;
     if (code == CLI_OK) {
-        size_t slots = (size_t)(options->common.connections * options->common.depth);
-        pop.passes = mem_zalloc(bench->target_count * sizeof *pop.passes);
-        pop.rounds = mem_zalloc(bench->target_count * slots * sizeof *pop.rounds);
-        code = bench_run(bench);
-    }
-    if (code == CLI_OK) {
-        bench_print(bench, bench_result(bench));
-    }
-    if (code == CLI_OK && pop.out_of_passes) {
-        (void)cli_fail(cli, CLI_OK, "--repeat stopped after %d passes; fill the topic further",
-                       PASSES_MAX);
+        code = measure(bench, options, &route);
     }
     free(pop.passes);
     free(pop.rounds);

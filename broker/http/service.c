@@ -112,7 +112,10 @@ enum status http_service_check(const struct settings *settings, const struct log
                  "httpRemoteAccess=true; restrict who can reach httpPort");
     }
     enum status status = guard_check(settings);
-    return status == STATUS_OK ? http_server_check(settings->config) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return http_server_check(settings->config);
 }
 
 uint64_t http_service_descriptors(const struct settings *settings)

@@ -6,6 +6,7 @@
 #include "admin/format/output.h"
 #include "broker/core/stats/timeline.h"
 #include "common/base/clock.h"
+#include "common/base/scoped.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
@@ -16,20 +17,22 @@ static enum cli_exit run_record(struct cli *cli, const void *opaque, char **argu
 {
     (void)arguments;
     const struct change_options *options = opaque;
-    struct record record;
+    SCOPED(record_close) struct record record = {0};
     enum cli_exit code = record_open(cli, options->via, &record);
-    code = code == CLI_OK ? record_read(cli, &record, cli->timeout_ms) : code;
-    if (code == CLI_OK) {
-        json_t *operations = json_array();
-        for (size_t i = 0; i < record.topology->operation_count; i++) {
-            json_array_append_new(operations,
-                                  operation_row(&record, &record.topology->operations[i]));
-        }
-        json_object_set_new(record.status, "operations", operations);
-        output_json(cli, json_incref(record.status));
+    if (code != CLI_OK) {
+        return code;
     }
-    record_close(&record);
-    return code;
+    code = record_read(cli, &record, cli->timeout_ms);
+    if (code != CLI_OK) {
+        return code;
+    }
+    json_t *operations = json_array();
+    for (size_t i = 0; i < record.topology->operation_count; i++) {
+        json_array_append_new(operations, operation_row(&record, &record.topology->operations[i]));
+    }
+    json_object_set_new(record.status, "operations", operations);
+    output_json(cli, json_incref(record.status));
+    return CLI_OK;
 }
 
 /* --- History ------------------------------------------------------------------------------ */

@@ -1,6 +1,7 @@
 #include "broker/grpc/format/translate.h"
 #include "common/base/decimal.h"
 #include "common/base/limits.h"
+#include "common/base/scoped.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/decoding/gzip.h"
 #include "common/remoting/decoding/unpack.h"
@@ -222,17 +223,15 @@ Pb__Status *translate_to_stored(struct arena *arena, const Pb__Message *message,
     if (error != NULL) {
         return error;
     }
-    struct buf text = {0};
+    SCOPED(buf_close) struct buf text = {0};
     put_properties(message, &text);
     if (text.size > MESSAGE_PROPERTIES_MAX) {
-        error = proto_status(arena, PB__CODE__MESSAGE_PROPERTIES_TOO_LARGE,
-                             "the properties have %zu bytes; the limit is %d", text.size,
-                             MESSAGE_PROPERTIES_MAX);
-    } else {
-        *properties = arena_copy(arena, buf_slice(&text));
+        return proto_status(arena, PB__CODE__MESSAGE_PROPERTIES_TOO_LARGE,
+                            "the properties have %zu bytes; the limit is %d", text.size,
+                            MESSAGE_PROPERTIES_MAX);
     }
-    buf_close(&text);
-    return error;
+    *properties = arena_copy(arena, buf_slice(&text));
+    return NULL;
 }
 
 Pb__Status *translate_body(struct arena *arena, const Pb__Message *message, size_t *unpacked_left,
