@@ -3,6 +3,7 @@
 #include "admin/agent/conduct.h"
 #include "admin/agent/ends.h"
 #include "admin/agent/rejoin.h"
+#include "common/base/min_max.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
@@ -115,7 +116,7 @@ static void unblock_all(struct agent_backlog *backlog)
 
 static void be_careful(struct pending *pending, uint64_t until_ms)
 {
-    pending->careful_ms = until_ms > pending->careful_ms ? until_ms : pending->careful_ms;
+    pending->careful_ms = u64_max(pending->careful_ms, until_ms);
 }
 
 static void lane_enter(struct agent_backlog *backlog, struct pending *pending)

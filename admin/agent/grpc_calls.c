@@ -1,5 +1,7 @@
 #include "admin/agent/grpc_calls.h"
 
+#include "common/base/min_max.h"
+
 #include <stdlib.h>
 
 #define SERVICE_PATH "/apache.rocketmq.v2.MessagingService/"
@@ -183,7 +185,7 @@ static void flow_end(struct flow *flow)
 static ssize_t flow_read(struct flow *flow, bool streams, uint8_t *to, size_t capacity,
                          uint32_t *flags)
 {
-    size_t size = flow->whole - flow->taken < capacity ? flow->whole - flow->taken : capacity;
+    size_t size = u64_min(flow->whole - flow->taken, capacity);
     if (size > 0) {
         memcpy(to, flow->bytes.data + flow->taken, size);
         flow->taken += size;

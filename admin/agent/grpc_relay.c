@@ -2,6 +2,7 @@
 
 #include "admin/agent/ends.h"
 #include "admin/agent/grpc_calls.h"
+#include "common/base/min_max.h"
 
 #include <stdlib.h>
 
@@ -194,10 +195,8 @@ static void link_tick(struct gateway_link *link)
         nghttp2_submit_ping(link->upstream.http2, 0, NULL);
     }
     size_t failures = link->upstream.has_served ? 0 : client->failures;
-    uint32_t allowed = (uint32_t)SILENT_TICKS
-                       << (failures < DOUBLINGS_MAX ? failures : DOUBLINGS_MAX);
-    if (link->quiet_ticks >=
-        allowed + (link->slow_ticks < SILENT_TICKS ? link->slow_ticks : SILENT_TICKS)) {
+    uint32_t allowed = (uint32_t)SILENT_TICKS << u64_min(failures, DOUBLINGS_MAX);
+    if (link->quiet_ticks >= allowed + u64_min(link->slow_ticks, SILENT_TICKS)) {
         link_lose(link);
     }
 }

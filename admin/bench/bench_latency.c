@@ -2,6 +2,7 @@
  * The first connection to each broker also consumes all of its queues. */
 #include "admin/bench/bench.h"
 
+#include "common/base/min_max.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/draft.h"
 #include "common/remoting/message.h"
@@ -86,7 +87,7 @@ static void greet(struct bench *bench, struct bench_conn *conn)
 static bool start(struct bench *bench, struct bench_conn *conn, uint32_t slot)
 {
     uint64_t due = conn->slots[slot].intended_ns;
-    bench->unique_low = due > bench->unique_low ? due : bench->unique_low;
+    bench->unique_low = u64_max(bench->unique_low, due);
     bench_put_send(bench, conn, slot, &((struct latency_bench *)bench->context)->send);
     return true;
 }

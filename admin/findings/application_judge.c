@@ -2,6 +2,7 @@
 
 #include "admin/findings/finding.h"
 #include "admin/format/output.h"
+#include "common/base/min_max.h"
 #include "common/remoting/diagnosis/observations.h"
 
 #include <stdio.h>
@@ -191,7 +192,7 @@ static json_t *totals_of(enum observation_kind kind, const json_t *observations)
             json_int_t known = json_member_number(totals, key);
             json_int_t number = json_integer_value(value);
             if (json_is_integer(value)) {
-                json_int_t total = known > number ? known : number;
+                json_int_t total = i64_max(known, number);
                 if (adds && __builtin_add_overflow(known, number, &total)) {
                     total = known;
                 }

@@ -2,6 +2,7 @@
 
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
+#include "common/base/min_max.h"
 
 #include <string.h>
 
@@ -31,7 +32,7 @@ static struct hearsay ask_peers(const struct sighting *silent)
         said.awaited |= member != NULL && json_object_get(row, "starting") != NULL;
         if (json_is_integer(ago) && json_integer_value(ago) >= 0) {
             json_int_t contact_ms = json_member_number(row, "askedTime") - json_integer_value(ago);
-            said.contact_ms = contact_ms > said.contact_ms ? contact_ms : said.contact_ms;
+            said.contact_ms = i64_max(said.contact_ms, contact_ms);
             said.heard |= json_is_true(json_object_get(member, "connected")) &&
                           json_integer_value(ago) < HEARD_MS;
         }
@@ -83,8 +84,8 @@ static json_t *describe_outage(const struct sighting *down)
                            : said.awaited                     ? "awaited"
                                                               : "stopped";
         json_array_append_new(json_object_get(evidence, fate), json_string(at.name));
-        since_ms = said.contact_ms > since_ms ? said.contact_ms : since_ms;
-        tolerated = spare < tolerated ? spare : tolerated;
+        since_ms = i64_max(since_ms, said.contact_ms);
+        tolerated = i64_min(tolerated, spare);
     }
     json_object_set_new(evidence, "formed",
                         json_boolean(json_array_size(json_object_get(evidence, "awaited")) == 0));

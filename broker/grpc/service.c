@@ -9,6 +9,7 @@
 #include "broker/host/node_view.h"
 #include "common/base/config.h"
 #include "common/base/descriptors.h"
+#include "common/base/min_max.h"
 #include "common/net/conn.h"
 #include "common/net/conn_share.h"
 #include "common/net/listener.h"
@@ -305,7 +306,7 @@ static void start_gateway(struct grpc_service *service, const struct settings *s
     }
     size_t anonymous = (size_t)config_integer(settings->config, "maxUnauthenticatedConnections");
     size_t half = (settings->connections_max + 1) / 2;
-    conn_gate_init(&service->gate, anonymous < half ? anonymous : half);
+    conn_gate_init(&service->gate, u64_min(anonymous, half));
     // The share only makes connections take turns. It has no limit, because budget.h bounds the
     // memory.
     conn_share_init(&service->share, SIZE_MAX);

@@ -1,5 +1,6 @@
 #include "broker/grpc/format/proto.h"
 #include "common/base/buf.h"
+#include "common/base/min_max.h"
 #include "common/base/utf8.h"
 
 #include <stdarg.h>
@@ -48,8 +49,7 @@ void *proto_decode(struct arena *arena, const ProtobufCMessageDescriptor *type, 
 {
     size_t expansion = EXPANSION_MIN + (EXPANSION_FACTOR * bytes.size);
     struct allowance allowance = {.arena = arena,
-                                  .limit = bytes.size +
-                                           (expansion < EXPANSION_MAX ? expansion : EXPANSION_MAX)};
+                                  .limit = bytes.size + u64_min(expansion, EXPANSION_MAX)};
     ProtobufCAllocator allocator = {allocate, leave_to_arena, &allowance};
     void *message = protobuf_c_message_unpack(type, &allocator, bytes.size, bytes.data);
     *used = allowance.used;

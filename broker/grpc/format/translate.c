@@ -1,6 +1,7 @@
 #include "broker/grpc/format/translate.h"
 #include "common/base/decimal.h"
 #include "common/base/limits.h"
+#include "common/base/min_max.h"
 #include "common/base/scoped.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/decoding/gzip.h"
@@ -286,7 +287,7 @@ static bool set_body(struct arena *arena, const struct message *stored, size_t *
     system->body_encoding = PB__ENCODING__IDENTITY;
     if ((stored->sys_flag & SYS_FLAG_COMPRESSED) != 0) {
         struct buf body = {0};
-        size_t size_max = *unpack_left < UNPACKED_SIZE_MAX ? *unpack_left : UNPACKED_SIZE_MAX;
+        size_t size_max = u64_min(*unpack_left, UNPACKED_SIZE_MAX);
         enum status status = unpack_append(stored->sys_flag, stored->body, size_max, &body);
         if (status == STATUS_OK) {
             message->body = proto_bytes(arena_copy(arena, buf_slice(&body)));
@@ -298,7 +299,7 @@ static bool set_body(struct arena *arena, const struct message *stored, size_t *
         // After a failure, charge the buffer's capacity, because decompression may have failed at
         // the very end.
         size_t spent = status == STATUS_OK ? body.size : body.capacity;
-        *unpack_left -= spent < size_max ? spent : size_max;
+        *unpack_left -= u64_min(spent, size_max);
         buf_close(&body);
         if (status == STATUS_LIMIT && size_max < UNPACKED_SIZE_MAX) {
             return false;

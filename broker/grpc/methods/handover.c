@@ -3,6 +3,7 @@
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/transport/budget.h"
 #include "broker/grpc/transport/jobs.h"
+#include "common/base/min_max.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 
@@ -149,7 +150,7 @@ static bool translate_some(struct unpacking *unpacking, size_t *unpack_left)
                 return false;
             }
             size_t spent = before - *unpack_left;
-            unpacking->size += spent > message->body.len ? spent : message->body.len;
+            unpacking->size += u64_max(spent, message->body.len);
             unpacking->messages[unpacking->count++] = message;
         }
         unpacking->untranslated = slice_from(unpacking->untranslated, size);

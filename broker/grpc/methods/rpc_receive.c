@@ -20,6 +20,7 @@
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/sessions/watch.h"
 #include "broker/grpc/transport/budget.h"
+#include "common/base/min_max.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/security/signature.h"
@@ -90,7 +91,7 @@ static uint64_t wait_ms(const struct call *call)
     uint64_t now = gateway_now(call->gateway);
     bool over = abandoned(call) || call->gateway->state >= GATEWAY_FINISHING;
     uint64_t left = over || now >= receiving->poll_end_ms ? 0 : receiving->poll_end_ms - now;
-    return left < ROUND_MAX_MS ? left : ROUND_MAX_MS;
+    return u64_min(left, ROUND_MAX_MS);
 }
 
 static struct receive_memory *source_of(const struct call *call, const struct target *target)
@@ -222,7 +223,7 @@ static void pop(struct call *call, struct target *target)
     struct draft draft;
     draft_source(call, REQUEST_POP_MESSAGE, &draft);
     int64_t limit = source->batch_limit > 0 ? source->batch_limit : RECEIVE_BATCH_MAX;
-    draft_number(&draft, "maxMsgNums", request->batch_size < limit ? request->batch_size : limit);
+    draft_number(&draft, "maxMsgNums", i64_min(request->batch_size, limit));
     draft_number(&draft, "invisibleTime", receiving->invisible_ms);
     draft_number(&draft, "pollTime", 0);
     draft_number(&draft, "attemptId", receiving->attempt_id);
@@ -459,8 +460,7 @@ static uint64_t polling_ms(const struct call *call)
     if (asked_ms >= 0 && (uint64_t)asked_ms + LAST_POP_MS <= remaining_ms) {
         return (uint64_t)asked_ms;
     }
-    uint64_t margin_ms = remaining_ms / 3 < MARGIN_MAX_MS ? remaining_ms / 3 : MARGIN_MAX_MS;
-    margin_ms = margin_ms > LAST_POP_MS ? margin_ms : LAST_POP_MS;
+    uint64_t margin_ms = u64_max(u64_min(remaining_ms / 3, MARGIN_MAX_MS), LAST_POP_MS);
     uint64_t limit_ms = remaining_ms > margin_ms ? remaining_ms - margin_ms : 0;
     uint64_t await_ms = asked_ms < 0 ? call->session->await_ms : 0;
     return await_ms > 0 && await_ms < limit_ms ? await_ms : limit_ms;

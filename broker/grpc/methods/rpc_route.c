@@ -9,6 +9,7 @@
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/transport/budget.h"
 #include "broker/grpc/transport/http2.h"
+#include "common/base/min_max.h"
 
 enum {
     /* The bytes that one queue takes in a response, apart from request fields, which it repeats at
@@ -30,7 +31,7 @@ static int32_t queue_count(const struct topic_view *view, const struct target *t
 {
     const struct shard *shard = &view->shards[target->index];
     int32_t readable = closed ? shard->configured : shard->readable;
-    return readable > topic_writable(view, target) ? readable : topic_writable(view, target);
+    return i32_max(readable, topic_writable(view, target));
 }
 
 /* Returns true if no queue of the topic is readable or writable. The route then lists the queues

@@ -1,5 +1,6 @@
 #include "broker/grpc/sessions/ranking.h"
 #include "broker/grpc/sessions/session.h"
+#include "common/base/min_max.h"
 #include "common/remoting/pop_handle.h"
 #include "common/remoting/security/signature.h"
 
@@ -52,7 +53,7 @@ static void note(struct ranking *ranking, const struct question_of_rank *questio
         ranking->best_is_replayed = question->replayed;
         ranking->best_rank = rank;
     }
-    ranking->next_rank = lower > ranking->next_rank ? lower : ranking->next_rank;
+    ranking->next_rank = i32_max(ranking->next_rank, lower);
 }
 
 static void on_told(void *context, enum status status, const struct command *response)

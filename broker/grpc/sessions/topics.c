@@ -1,4 +1,5 @@
 #include "broker/grpc/sessions/topics.h"
+#include "common/base/min_max.h"
 #include "common/remoting/body_route.h"
 #include "common/remoting/body_topic.h"
 #include "common/remoting/extension.h"
@@ -68,9 +69,7 @@ static void on_config(void *context, enum status status, const struct command *r
             .state = SHARD_PRESENT,
             .readable = usable(config.read_queues, config.perm & PERM_READ),
             .writable = usable(config.write_queues, config.perm & PERM_WRITE),
-            .configured = usable(config.read_queues > config.write_queues ? config.read_queues
-                                                                          : config.write_queues,
-                                 1),
+            .configured = usable(i32_max(config.read_queues, config.write_queues), 1),
             .type = type_of(&config, &body.arena),
         };
         body_close(&body);

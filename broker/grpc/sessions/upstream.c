@@ -1,5 +1,6 @@
 #include "broker/grpc/sessions/upstream.h"
 #include "broker/grpc/sessions/session.h"
+#include "common/base/min_max.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 #include "common/remoting/security/signature.h"
@@ -48,8 +49,7 @@ void upstream_ask_within(struct call *call, struct target *target, struct draft 
                          uint64_t timeout_ms, call_response_step *step)
 {
     ASSERT(call->state == CALL_RUNNING);
-    uint64_t remaining_ms = call_remaining_ms(call);
-    remaining_ms = remaining_ms < timeout_ms ? remaining_ms : timeout_ms;
+    uint64_t remaining_ms = u64_min(call_remaining_ms(call), timeout_ms);
     call->target = target;
     call->on_response = step;
     if (remaining_ms == 0) {

@@ -1,5 +1,6 @@
 #include "broker/grpc/transport/call.h"
 #include "broker/grpc/transport/budget.h"
+#include "common/base/min_max.h"
 
 #include <stdlib.h>
 
@@ -127,7 +128,7 @@ static uint64_t parse_timeout(struct slice text)
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         if (units[i].unit == text.data[text.size - 1]) {
             uint64_t ms = (uint64_t)count * units[i].multiplier / units[i].divisor;
-            return ms < TIMEOUT_MAX_MS ? ms : TIMEOUT_MAX_MS;
+            return u64_min(ms, TIMEOUT_MAX_MS);
         }
     }
     return TIMEOUT_DEFAULT_MS;
@@ -167,8 +168,7 @@ static void run(struct call *call)
 {
     uint64_t timeout_ms =
         call->method->kind == METHOD_STREAM ? TIMEOUT_DEFAULT_MS : call->timeout_ms;
-    uint64_t margin_ms =
-        timeout_ms / 10 < DEADLINE_MARGIN_MS ? timeout_ms / 10 : DEADLINE_MARGIN_MS;
+    uint64_t margin_ms = u64_min(timeout_ms / 10, DEADLINE_MARGIN_MS);
     stop_timer(call);
     call->state = CALL_RUNNING;
     call->started_ms = gateway_now(call->gateway);
@@ -337,7 +337,7 @@ void call_write(struct call *call, const ProtobufCMessage *message)
 size_t call_take_output(struct call *call, uint8_t *to, size_t capacity)
 {
     size_t left = call->out.size - call->out_start;
-    size_t size = left < capacity ? left : capacity;
+    size_t size = u64_min(left, capacity);
     if (size > 0) {
         memcpy(to, call->out.data + call->out_start, size);
         call->out_start += size;
