@@ -203,9 +203,11 @@ static void choose_replica(struct agent_group *group, nameserver_set heard)
     if (host_equals(chosen, group->master)) {
         return;
     }
+    const struct agent_replica *replica = replicas_find(&group->replicas, chosen);
+    ASSERT(replica != NULL && (replica->listed & heard) != 0);
     group->master = chosen;
     agent->stats.master_changes_total++;
-    if ((replicas_find(&group->replicas, chosen)->named & heard) != 0) {
+    if ((replica->named & heard) != 0) {
         log_info(agent->options.log, "the master has changed", "group=%s master=%s",
                  group->name.text, host_text(chosen, text));
     } else {

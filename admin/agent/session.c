@@ -37,6 +37,7 @@ static struct agent *agent_of(const struct agent_session *session)
 
 static void enter(struct agent_session *session, enum session_state state)
 {
+    ASSERT((state == SESSION_DOWN) == (session->conn == NULL));
     session->state = state;
     session->heard_ms = agent_now(agent_of(session));
     session->backlog.master = state == SESSION_OPEN ? session->conn : NULL;
