@@ -6,7 +6,7 @@
 
 enum { IDLE_TURN_MS = 200, BUSY_TURN_MS = 20, ALERT_MS = 2000 };
 
-/* What exists while this node runs a mirror. */
+/* The state that exists only while this node's engine runs a group's mirror. */
 struct run {
     struct copy copy;
     struct cutover cutover;
@@ -57,7 +57,7 @@ static void begin_run(struct mirror *mirror)
 static bool has_work(const struct mirror *mirror)
 {
     enum mirror_phase phase = mirror->context.phase;
-    // The members of a stopped standby still get its copy from each other.
+    // A stopped standby still has work, because its members copy the source's log from each other.
     bool stopped =
         phase == MIRROR_STOPPED && !json_get_bool(mirror->ledger.status, "standby", false);
     return phase != MIRROR_NONE && !stopped && phase != MIRROR_FINISHED;
@@ -72,7 +72,7 @@ static void step(struct mirror *mirror, bool polling)
     }
     if (!has_work(mirror)) {
         if (!polling && mirror->ledger.call.state == CALL_IDLE) {
-            context->phase = MIRROR_NONE; // The next alert reads it again.
+            context->phase = MIRROR_NONE; // The phase is read again after the next engine_alert().
             peer_close(&context->home);
         }
         return;

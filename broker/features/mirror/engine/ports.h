@@ -8,16 +8,16 @@
 #include "common/base/log.h"
 #include "common/remoting/command.h"
 
-/* Whom a connection reaches, which decides its TLS. */
+/* The kind of server that a connection reaches, which decides its TLS settings. */
 enum peer_role { PEER_REPLICA, PEER_NAMESERVER, PEER_SOURCE };
 
 struct peer_options {
     enum peer_role kind;
-    bool tls;          /* Of PEER_SOURCE, */
-    const char *trust; /* with the path of its CA bundle, or "". */
+    bool tls;          /* For PEER_SOURCE: whether to use TLS. */
+    const char *trust; /* For PEER_SOURCE: the path of the CA bundle, or "". */
 };
 
-/* As rpc_cb: the response is NULL unless the status is STATUS_OK. */
+/* Called when a request ends, like rpc_cb. `response` is NULL unless `status` is STATUS_OK. */
 typedef void mirror_cb(void *context, enum status status, const struct command *response);
 
 struct mirror_ports {
@@ -26,12 +26,14 @@ struct mirror_ports {
     const struct log *log; /* May be NULL. */
     struct random *random;
 
-    /* A connection that is made on demand, and again after a loss. NULL if TLS cannot be set up. */
+    /* Returns a connection that connects on demand, and again after a loss; NULL if TLS cannot be
+     * set up. */
     void *(*open)(void *context, struct host host, const struct peer_options *options);
-    /* STATUS_PENDING: `done` is called once, later. Otherwise nothing was sent. */
+    /* Sends a request. After STATUS_PENDING, `done` is called once, later; any other status means
+     * that nothing was sent. */
     enum status (*request)(void *remote, struct command *request, uint64_t timeout_ms,
                            mirror_cb *done, void *context);
-    /* Pending requests fail later. */
+    /* Closes a connection. Its pending requests fail later, not during this call. */
     void (*close)(void *remote);
 };
 

@@ -27,14 +27,15 @@ static struct progress copier_progress(struct report *report, struct context *co
     report->level_ms = progress.lag.messages == 0 ? now_ms : report->level_ms;
     uint64_t moved_ms =
         copier->progress_ms > report->level_ms ? copier->progress_ms : report->level_ms;
-    // One queue may be stuck while others move.
+    // A failing queue or topic counts as a stall even while the others make progress.
     report->unsound_ms =
         copier->unsound == 0 && copy->metadata.rejected_topics == 0 ? now_ms : report->unsound_ms;
     progress.moved_ms = report->unsound_ms < moved_ms ? report->unsound_ms : moved_ms;
     return progress;
 }
 
-/* A member that does not respond is in neither list. */
+/* Writes the list of members whose copies keep up or, without `holding`, are behind. A member that
+ * does not respond is in neither list. */
 static void put_members(struct follower_engine *follower, uint64_t now_ms, bool holding,
                         struct json_writer *writer)
 {

@@ -1,3 +1,5 @@
+/* Runs the mirror engine on its own thread and libuv loop, and implements the connections of
+ * ports.h. */
 #include "broker/features/mirror/engine/engine.h"
 #include "broker/features/mirror/mirror.h"
 #include "broker/host/links/group_tls.h"
@@ -38,10 +40,11 @@ struct mirror_thread {
 struct outbound {
     struct mirror_thread *service;
     struct remote *remote;
-    struct tls *tls; /* Its own, to the source. */
+    struct tls *tls; /* Owned TLS settings for a connection to the source; otherwise NULL. */
 };
 
-/* The node's client certificate serves here too, but never its cluster key. */
+/* Sets up TLS for a connection to the source. It uses the node's client certificate, but never its
+ * cluster key. */
 static bool open_source_tls(struct mirror_thread *service, const char *trust, struct tls **tls)
 {
     char why[TLS_WHY_SIZE];
@@ -136,7 +139,7 @@ static void follow_view(struct mirror_thread *service)
 
 static void on_wakeup(uv_timer_t *timer)
 {
-    (void)timer; // It only ends the loop's wait; on_turn() follows.
+    (void)timer; // The timer only wakes the loop, which then runs on_turn().
 }
 
 static uint64_t turn_engine(struct mirror_thread *service)

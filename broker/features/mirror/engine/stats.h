@@ -7,15 +7,17 @@
 
 #include <pthread.h>
 
-/* Of a group that this node leads and that has a mirror. */
+/* The metrics of one mirror, in a broker group that this node leads. */
 struct mirror_figures {
     struct name group;
-    const char *phase; /* Static. */
+    const char *phase; /* A static string. */
     uint64_t lag_messages;
     uint64_t lag_ms;
     uint64_t stalled;
     uint64_t problems;
-    uint64_t messages; /* These three are the log's totals, or those of a standby's copy. */
+    /* The last three members are totals from the group's log, or from a standby's copy of the
+     * source's log. */
+    uint64_t messages;
     uint64_t bytes;
     uint64_t gap_messages;
 };

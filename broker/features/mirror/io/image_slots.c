@@ -13,7 +13,7 @@ static struct image_slot *find(struct image_slots *slots, uint64_t id)
 enum status image_slots_open(struct image_slots *slots, struct kv *kv, uint64_t id, uint64_t now_ms)
 {
     struct image_slot *slot = find(slots, 0);
-    uint64_t index = 0; // The reader finds it in the image.
+    uint64_t index = 0; // The applied index is not needed here; the reader finds it in the image.
     struct store_source store = {.kv = kv, .written_index = &index};
     if (slot == NULL) {
         return STATUS_OVERLOADED;

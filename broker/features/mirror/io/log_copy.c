@@ -170,7 +170,8 @@ enum status log_copy_read(struct log_copy *copy, const struct standby_call *call
 {
     const struct import_extent log = replica_import_extent(copy->log);
     uint64_t index = call->after.index;
-    // No lineage: a prepared copy has taken the standby's.
+    // Lineage ids are not compared, because a copy that is prepared for the takeover already has
+    // the standby's.
     struct log_reach reach = {.first = log.first,
                               .end = log.last,
                               .end_term = copy->head.term,

@@ -39,7 +39,8 @@ static void end(struct feeding *feeding, enum status status)
     if (status == STATUS_OK) {
         standby_respond(broker, &feeding->to, &feeding->piece, sizeof feeding->piece,
                         buf_slice(&feeding->bytes));
-    } else { // If retention has overtaken the read, the next one says so.
+    } else {
+        // If retention deleted the entries during the read, ask for a retry, which reports that.
         broker_reply_status(broker, &feeding->to, status == STATUS_NOT_FOUND ? STATUS_BUSY : status,
                             NULL);
     }

@@ -6,7 +6,8 @@
 
 #include <stdio.h>
 
-enum { FLUSH_PERIOD_MS = 30000 /* Bounds the replay after a crash. */ };
+/* Flushing the copy's state this often bounds the replay after a crash. */
+enum { FLUSH_PERIOD_MS = 30000 };
 
 struct path {
     char text[GROUP_PATH_SIZE];
@@ -74,7 +75,8 @@ enum status shadow_drop_seed(struct shadow *shadow)
     return on_disk(shadow, tree_remove(path_of(shadow->directory, "standby-seed").text));
 }
 
-/* The other members or the source give a new copy in place of a corrupt one. */
+/* Handles the result of an operation on the complete copy. A serious error closes it, and a corrupt
+ * copy is quarantined, so that another member or the source supplies a new one. */
 static enum status after_held(struct shadow *shadow, enum status status)
 {
     if (status == STATUS_OK || status == STATUS_MALFORMED || status == STATUS_NOT_SUPPORTED) {
@@ -182,7 +184,8 @@ enum status shadow_read(struct shadow *shadow, const struct standby_call *call,
                : out_of_step(shadow);
 }
 
-/* The image may be ahead of the log that has come so far. */
+/* Makes the new copy replace the old one, once it has its store image and its log has caught up
+ * with that image. */
 static enum status finish_seed(struct shadow *shadow)
 {
     struct log_copy *seed = &shadow->seed;
@@ -263,7 +266,9 @@ enum status shadow_load(struct shadow *shadow, const struct standby_call *call, 
 
 /* --- Taking over -------------------------------------------------------------------------- */
 
-/* The store was flushed at `index`, and takes the later entries only once the log has them all. */
+/* Ends the copied log at `index`, and appends the takeover's entries. This can be repeated after a
+ * crash, because the store was flushed at `index` and gets the new entries only once the log has
+ * them all. */
 static enum status end_log(struct shadow *shadow, uint64_t index, const struct takeover *takeover)
 {
     struct log_copy *held = &shadow->held;

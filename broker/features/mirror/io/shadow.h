@@ -1,24 +1,27 @@
-/* A standby member's copy of its source, beside its own log and store:
+/* Each member of a standby keeps a copy of its source's log and state, the shadow, beside its own
+ * log and store. At the takeover, the copy replaces those. This folder keeps that copy, and serves
+ * a source's log to a standby.
  *
- *   <group>/standby          the copy: log and store
- *   <group>/standby/ending   there from the beginning of a preparation,
- *   <group>/standby/complete and from its end; see group_data.h
- *   <group>/standby-seed     a copy that is not whole; with "whole" in it, it replaces the first
- *   <group>/standby-damaged  a corrupt copy, for a person to look at or delete
+ *   <group>/standby           the copy: log and store
+ *   <group>/standby/ending    exists once the preparation for a takeover has begun
+ *   <group>/standby/complete  exists once that has finished; see group_data.h
+ *   <group>/standby-seed      an incomplete new copy; once it has "whole", it replaces the first
+ *   <group>/standby-damaged   a corrupt copy, for an operator to inspect or delete
  *
- * A crash may interrupt any step. Blocking; one thread at a time. Errors are those of log_copy.h,
- * and what they have closed is opened by the next shadow_open(). */
+ * A crash may interrupt any step. Blocking; one thread at a time. Errors are those of log_copy.h;
+ * if one closes the shadow, the next shadow_open() reopens it. */
 #ifndef BROKER_FEATURES_MIRROR_IO_SHADOW_H
 #define BROKER_FEATURES_MIRROR_IO_SHADOW_H
 
 #include "broker/features/mirror/io/image_slots.h"
 #include "broker/features/mirror/io/log_copy.h"
 
-/* Zero it, and fill in the first three members. It must not move. */
+/* Zero the struct, and fill in the first three members. It must not move in memory. */
 struct shadow {
-    const char *directory; /* The group's; borrowed. */
+    const char *directory; /* The broker group's directory; borrowed. */
     struct copy_place place;
-    struct image_slots *images; /* Borrowed; emptied before a store closes. */
+    /* Borrowed. Its images are closed before the copy's store closes. */
+    struct image_slots *images;
     bool open;
     enum copy_stage stage;
     struct log_copy held;
@@ -31,11 +34,11 @@ struct shadow {
 WARN_UNUSED enum status shadow_open(struct shadow *shadow);
 void shadow_close(struct shadow *shadow);
 
-/* Fills in what is not the member's. */
+/* Fills in the members of *state that describe the copy, but not those that describe the node. */
 void shadow_describe(const struct shadow *shadow, struct copy_state *state);
 
-/* The actions of standby_wire.h, on an open shadow. `now_ms` is monotonic.
- * Further error: STATUS_STALE  the copy is not where the call expects it. */
+/* These run the actions of standby_wire.h on an open shadow. `now_ms` is monotonic.
+ * Further error: STATUS_STALE if the copy is not in the state that the call expects. */
 WARN_UNUSED enum status shadow_read(struct shadow *shadow, const struct standby_call *call,
                                     struct log_piece *piece, struct buf *frames);
 WARN_UNUSED enum status shadow_append(struct shadow *shadow, const struct standby_call *call,
@@ -43,7 +46,8 @@ WARN_UNUSED enum status shadow_append(struct shadow *shadow, const struct standb
 WARN_UNUSED enum status shadow_load(struct shadow *shadow, const struct standby_call *call,
                                     struct slice piece);
 WARN_UNUSED enum status shadow_drop_seed(struct shadow *shadow);
-/* Ends the copy at entry `index`, for the members of `place`. */
+/* Prepares the takeover: ends the copied log at entry `index`, and appends the membership in
+ * shadow->place. */
 WARN_UNUSED enum status shadow_prepare(struct shadow *shadow, uint64_t index,
                                        const struct takeover *takeover);
 

@@ -1,3 +1,5 @@
+/* Serves the requests of standby_wire.h for one broker group. Those that touch the copy of the
+ * source or a store image are queued, and run one at a time off the loop (standby_jobs.h). */
 #include "broker/features/mirror/mirror.h"
 
 #include "broker/features/mirror/io/log_feed.h"
@@ -16,12 +18,12 @@ enum { JOBS_MAX = 3 * MEMBERS_MAX, IMAGE_IDLE_MS = LIMITS_PICK(120, 5) * 1000 };
 struct standby_host {
     struct group_host *host;
     struct list waiting;
-    unsigned jobs;  /* Those that wait, run or read the archive. */
-    unsigned reads; /* Of log_feed.h. */
+    unsigned jobs;  /* The number of jobs that are queued, running or reading the archive. */
+    unsigned reads; /* The number of running log_feed_read() calls. */
     uint64_t session;
     uint64_t session_term;
     _Atomic bool canceled;
-    bool running; /* The next two are then the job's. */
+    bool running; /* A job is running on another thread, which then owns `images` and `shadow`. */
     struct image_slots images;
     struct shadow shadow;
 };
@@ -47,7 +49,7 @@ static struct standby_host *standby_host_new(struct group_host *host)
     standby->shadow.images = &standby->images;
     place->cache_size = host->group->store_cache_size;
     place->canceled = &standby->canceled;
-    // Until a preparation names the members, any will do.
+    // The membership is a placeholder until STANDBY_PREPARE names the real members.
     place->members[0] =
         (struct replica_member){host->settings->node_id, host->broker.self->raft_host};
     place->log = (struct replica_import_options){.log = &host->log,
@@ -99,7 +101,8 @@ static void respond_inspected(struct errand *errand, const char *history)
     buf_close(&text);
 }
 
-/* A read shows that the archive is the source's, and that this node has its key. */
+/* Reads the head of one of the source's packs, which shows that this node has the source's archive
+ * and its key. */
 static enum status probe_archive(struct archive_job *probe, struct archive *archive)
 {
     const struct errand *errand = CONTAINER_OF(probe, struct errand, probe);
@@ -150,7 +153,8 @@ static void respond(struct errand *errand)
         if (action == STANDBY_STATE) {
             standby_put_roster(host, &job->bytes);
         }
-        // As if a member of the new epoch had called, which a prepared copy also follows.
+        // STANDBY_SWITCH restarts the replica as if a member of the new epoch had superseded it,
+        // which makes it take over the prepared copy.
         recovery_escalate(&host->recovery,
                           action == STANDBY_SWITCH ? RECOVERY_SUPERSEDED : RECOVERY_NONE);
         respond_state(errand, buf_slice(&job->bytes));
@@ -181,7 +185,7 @@ static void after_run(uv_work_t *work, int canceled)
     start_next(standby);
 }
 
-/* What the job needs of the loop's state. */
+/* Gives a job what it needs from the loop's state, before it runs on another thread. */
 static enum status begin(struct errand *errand)
 {
     struct standby_host *standby = errand->standby;
@@ -220,7 +224,8 @@ static void start_next(struct standby_host *standby)
     }
 }
 
-/* As a resync, a copy stops before the node's groups would refuse messages. */
+/* Whether the disk has space for more of the copy. Like a resync, copying stops before the node's
+ * groups would have to reject messages. */
 static bool has_room(const struct group_host *host)
 {
     uint64_t reserve = host->settings->disk_reserve_size;

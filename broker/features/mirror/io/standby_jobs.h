@@ -1,4 +1,4 @@
-/* The blocking half of a standby's requests. One job runs at a time, on another thread. */
+/* The part of a standby request that blocks. One job runs at a time, off the loop thread. */
 #ifndef BROKER_FEATURES_MIRROR_IO_STANDBY_JOBS_H
 #define BROKER_FEATURES_MIRROR_IO_STANDBY_JOBS_H
 
@@ -9,17 +9,20 @@
 
 struct standby_job {
     struct standby_call call;
-    struct buf bytes; /* Those that follow the call, and afterwards those of the response. */
-    bool live;        /* STANDBY_IMAGE of the group's own store, which the loop has opened. */
-    uint64_t now_ms;  /* Monotonic. */
-    uint64_t image;   /* The id for an image that begins. */
-    struct standby_identity identity; /* For STANDBY_INSPECT and STANDBY_PREPARE, */
-    struct standby_decision decision; /* and for the latter. */
-    /* Results. The text of an error is in the shadow's place. */
+    struct buf bytes; /* The request's payload; after the job has run, the response's payload. */
+    /* The job reads an image of the group's own store, which the loop has opened, instead of the
+     * copy's. */
+    bool live;
+    uint64_t now_ms;                  /* The monotonic time at which the job began. */
+    uint64_t image;                   /* The id to use if the job opens a new store image. */
+    struct standby_identity identity; /* Input for STANDBY_INSPECT and STANDBY_PREPARE. */
+    struct standby_decision decision; /* Input for STANDBY_PREPARE. */
+    /* The remaining members are results. An error's text is in shadow->place.call. */
     enum status status;
     struct log_piece piece;
     struct copy_state state;
-    struct pack pack; /* STANDBY_INSPECT: the newest one in an archive; id 0: none. */
+    /* For STANDBY_INSPECT: the copy's newest archived pack; its id is 0 if there is none. */
+    struct pack pack;
 };
 
 void standby_job_run(struct standby_job *job, struct shadow *shadow);

@@ -1,5 +1,6 @@
-/* Recognizes positions that clients got from the broker which this group has replaced. They look
- * like positions of this log, so taking them on trust would decide or return other messages. */
+/* Recognizes log positions that clients got from the broker that this group has replaced. They look
+ * like positions in this log, so trusting them would commit, roll back or return the wrong
+ * messages. */
 #include "broker/core/hooks.h"
 
 #include "broker/core/broker.h"
@@ -11,7 +12,8 @@
 #include "common/remoting/mirror/body_mirror.h"
 #include "common/remoting/properties.h"
 
-/* For this long after the switch, a consumer may still hold a message of the source. */
+/* For this long after the switch, a consumer may still refer to a message by its position at the
+ * source. */
 enum { FOREIGN_POSITIONS_MS = 24 * 3600 * 1000 };
 
 bool end_is_foreign(const struct broker *broker, const struct operation_end *end)
@@ -57,7 +59,8 @@ static bool is_member(const struct broker *broker, struct host host)
     return false;
 }
 
-/* A standby has its source's log, up to the promotion. */
+/* Whether a position means the same here as at the source. That holds for a standby, which took
+ * over the source's log, but after a promotion only up to the fork. */
 static bool shares_position(const struct broker *broker, uint64_t position)
 {
     const struct mirror *mirror = machine_mirror(broker->machine);
@@ -100,7 +103,8 @@ bool message_is_meant(const struct broker *broker, const struct message *message
         return true;
     }
     if (id.size == 0) {
-        // A lost source may have given out positions that the mirror never saw.
+        // After a promotion, no position is trusted: the lost source may have given out positions
+        // that the mirror never saw.
         return !mirror->promoted && (uint64_t)message->physical_offset > mirror->source_end;
     }
     (void)properties_find(message->properties, PROPERTY_UNIQUE_KEY, &unique_key);
@@ -136,7 +140,8 @@ bool recall_is_in_doubt(const struct broker *broker, uint64_t position)
         machine_clock_ms(broker->machine) > mirror->switched_ms + DELAY_MAX_MS) {
         return false;
     }
-    // Apache's handles end with the unique key, whose end may look like a position.
+    // With an Apache source, every recall is in doubt: its handles end with the unique key, whose
+    // last digits may look like a position.
     return mirror->phase == MIRROR_FINISHED || mirror_source_is_apache(mirror) ||
            machine_carried_find(broker->machine, position, &carried) != STATUS_NOT_FOUND;
 }

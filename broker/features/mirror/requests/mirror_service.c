@@ -28,7 +28,8 @@ static void mirror_close_service(struct broker *broker)
     broker->mirror = NULL;
 }
 
-/* Logs a new phase, and has the nameservers told. */
+/* When the mirror's phase or fence has changed, logs that and registers with the nameservers
+ * again. */
 static void mirror_turn(struct broker *broker)
 {
     struct mirror_service *service = broker->mirror;
@@ -137,7 +138,7 @@ static void put_source(const struct mirror *mirror, enum mirror_detail detail,
     struct mirror_origin origin;
     json_key(json, "source");
     if (mirror_origin_decode(buf_slice(&mirror->source), &body, &origin) != NULL) {
-        json_raw(json, slice_text("null")); // It has finished.
+        json_raw(json, slice_text("null")); // A finished mirror has forgotten its source.
     } else if (detail == MIRROR_WITH_SECRET_TOO) {
         json_raw(json, buf_slice(&mirror->source));
     } else {

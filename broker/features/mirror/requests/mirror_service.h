@@ -1,5 +1,6 @@
-/* The mirror of a broker group, as its core serves it (common/remoting/mirror/mirror_protocol.h).
- * The state is the state machine's; only the engine's report is kept here. Loop thread only. */
+/* This folder serves the requests that control, feed and read a mirror or its source
+ * (common/remoting/mirror/mirror_protocol.h). The mirror's state is in the state machine; this
+ * service keeps only the engine's latest report. Loop thread only. */
 #ifndef BROKER_FEATURES_MIRROR_REQUESTS_MIRROR_SERVICE_H
 #define BROKER_FEATURES_MIRROR_REQUESTS_MIRROR_SERVICE_H
 
@@ -9,14 +10,15 @@
 #include "common/remoting/cluster/topology.h"
 
 struct mirror_service {
-    /* As of the last turn. */
+    /* The phase and fence that the service last saw, to detect changes. */
     enum mirror_phase phase;
     enum mirror_fence fence;
-    /* The engine's latest report: a JSON object, for this mirror and in this term. */
+    /* The engine's latest report, a JSON object. It counts only for the mirror and term in the next
+     * two members. */
     struct buf report;
     uint64_t report_id;
     uint64_t report_term;
-    uint64_t report_ms; /* Monotonic. */
+    uint64_t report_ms; /* The monotonic time at which the report arrived. */
 };
 
 enum mirror_detail {
@@ -26,18 +28,20 @@ enum mirror_detail {
     MIRROR_WITH_SECRET_TOO
 };
 
-/* Appends the JSON object of the STATUS request. */
+/* Appends the JSON object with which MIRROR_STATUS responds. */
 void mirror_describe(const struct broker *broker, enum mirror_detail detail, struct buf *out);
 
-/* Reads FIELD_MIRROR of an engine's request. None is relayed: a deposed leader's engine may have
- * read the source long ago. Errors: STATUS_NOT_LEADER; with a remark, STATUS_FIELD_MISSING. */
+/* Reads the mirror's id (FIELD_MIRROR) from a request of the engine. A follower does not relay such
+ * requests, because a deposed leader's engine may have read the source long ago.
+ * Errors: STATUS_NOT_LEADER; STATUS_FIELD_MISSING, with a remark. */
 WARN_UNUSED enum status mirror_id_read(const struct broker *broker, struct request *request,
                                        uint64_t *id);
 
-/* Whether the request is a super user's, or needs no user. */
+/* Whether the request comes from a super user, or needs no authentication. */
 bool mirror_is_by_super(const struct broker *broker, const struct request *request);
 
-/* The outcome for a waiter: a success needs the operation, for its details. */
+/* Returns the status with which a waiter responds. A success without `operation` becomes
+ * STATUS_UNKNOWN_OUTCOME, because the response needs the operation's details. */
 enum status mirror_outcome(const struct operation *operation,
                            const struct operation_result *result);
 

@@ -1,4 +1,5 @@
-/* Tells the trunk what kind of source a mirror has, and which requests are its engine's. */
+/* The hooks that tell the trunk what kind of source a mirror has, and which requests come from the
+ * mirror engine. */
 #include "broker/core/hooks.h"
 
 #include "broker/core/broker.h"

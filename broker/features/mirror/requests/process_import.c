@@ -1,7 +1,8 @@
 /* The requests that bring a source's messages and state into its mirror, and list what they have
  * brought (common/remoting/mirror/mirror_protocol.h).
  *
- * None is checked against the queue's end or the phase here: earlier ones may be on their way. */
+ * Only apply checks them against the queue's end and the mirror's phase, because earlier requests
+ * may still be in flight. */
 #include "broker/core/broker.h"
 #include "broker/core/hooks.h"
 #include "broker/core/metadata/retention.h"
@@ -22,10 +23,11 @@
 
 enum {
     HOST_FLAGS = SYS_FLAG_BORN_HOST_V6 | SYS_FLAG_STORE_HOST_V6,
-    /* The largest message, and the fields of its record. */
+    /* The largest request body: one message of the maximum size, plus its record's fields. */
     SINGLE_BODY_MAX = MESSAGE_SIZE_MAX + 1024,
     QUEUES_PAGE = 4096,
-    LOST_PAGE = LIMITS_PICK(512, 4), /* Each costs several paged rows. */
+    /* The page size of a listing that looks up each message, which reads several paged rows. */
+    LOST_PAGE = LIMITS_PICK(512, 4),
     NUMBER_TEXT_SIZE = 24,
 };
 
@@ -133,7 +135,8 @@ static enum status check_import(struct request *request, struct operation_mirror
     return check_size(request, count, BATCH_MESSAGES_MAX);
 }
 
-/* Hosts are stored as IPv4. Otherwise the bytes stay as they are, but for the mark. */
+/* Appends the messages to the entry, marked as imported by their store port. IPv6 hosts are
+ * re-encoded as IPv4; all other bytes stay as they are. */
 static void put_imported(struct slice messages, struct buf *entry)
 {
     struct message message;
@@ -152,7 +155,8 @@ static void put_imported(struct slice messages, struct buf *entry)
     }
 }
 
-/* Queues are dense, so an import beyond a gap drops the messages before it. */
+/* Rejects an import that skips offsets while retentionPaused is set. Queues are dense, so it would
+ * drop the messages before the gap. */
 static enum status check_gap(const struct broker *broker, struct request *request,
                              const struct operation_mirror *import)
 {
@@ -222,7 +226,8 @@ static void on_carried(struct broker *broker, const struct waiter *waiter,
     buf_close(&texts);
 }
 
-/* Gives it the form in which a send stores it. */
+/* Re-encodes the record's half message or delay in the form in which a local send would store
+ * it. */
 static enum status restate_message(struct request *request, struct mirror_record *record,
                                    struct buf *scratch)
 {
@@ -244,8 +249,9 @@ static enum status restate_message(struct request *request, struct mirror_record
     return STATUS_OK;
 }
 
-/* The offsets of a lite queue differ from the source's if that has deleted its first entries. A
- * miss shows in the scope. */
+/* Sets a lite queue record's offset from its time, because local offsets differ from the source's
+ * if the source has deleted the queue's first entries. A cache miss is recorded in the current
+ * index_scope. */
 static void locate_by_time(const struct machine *machine, struct mirror_record *record)
 {
     const struct lite_place place = {record->topic, record->lite};
@@ -256,7 +262,8 @@ static void locate_by_time(const struct machine *machine, struct mirror_record *
         lite_queue_read(machine, place, &queue) != STATUS_OK) {
         return;
     }
-    int64_t end = mirror_lite_ordered_end(machine, place); // Times rise only so far.
+    // Search only the part of the queue in which store times rise.
+    int64_t end = mirror_lite_ordered_end(machine, place);
     queue.next = end < queue.next ? end : queue.next;
     if (lite_queue_search(machine, place, &queue, record->time_ms, &record->offset) != STATUS_OK) {
         record->offset = 0;
@@ -336,7 +343,7 @@ static void put_queue(const struct broker *broker, const struct mirrored_queue *
     json_end(json, '}');
 }
 
-/* Copies the text. */
+/* Adds the paging fields "more" and "after" to the response. Copies `after`. */
 static void add_continuation(struct request *request, bool more, struct slice after)
 {
     char *to = request->scratch + request->scratch_size;
@@ -368,7 +375,7 @@ enum status process_mirror_queues(struct broker *broker, struct request *request
     for (uint32_t count = 0; machine_mirror(broker->machine)->id != 0 && !more &&
                              mirrored_queues_next(&walk, &row) == STATUS_OK;
          count++) {
-        // A page ends between two topics.
+        // A page ends only between two topics.
         more = count >= QUEUES_PAGE && !slice_equals(row.topic, name_slice(&last));
         if (!more && name_set(&last, row.topic)) {
             put_queue(broker, &row, &json);
@@ -381,7 +388,7 @@ enum status process_mirror_queues(struct broker *broker, struct request *request
     return machine_index_status(broker->machine);
 }
 
-/* The text is the next row's due time and key. */
+/* Parses the paging cursor of MIRROR_CARRIED, which is the next row's "due time:key". */
 static bool parse_place(struct slice text, struct carried_place *place)
 {
     int64_t numbers[2] = {0};
@@ -395,7 +402,9 @@ static bool parse_place(struct slice text, struct carried_place *place)
     return text.size == 0;
 }
 
-/* A half message that has given way to a commit is not lost. A miss shows in the scope. */
+/* Whether the group no longer holds a half message or delay that was copied from the source. A half
+ * message that was dropped as the duplicate of a commit is not lost. A cache miss is recorded in
+ * the current index_scope. */
 static bool is_lost(const struct machine *machine, uint64_t key)
 {
     struct carried carried;
@@ -409,7 +418,7 @@ static bool is_lost(const struct machine *machine, uint64_t key)
            !machine_pending_find(machine, carried.position, &message);
 }
 
-/* Empty if the group no longer holds the message. */
+/* Returns the topic of a copied half message or delay; empty if the group no longer holds it. */
 static struct slice carried_topic(const struct machine *machine, uint64_t key)
 {
     struct carried carried;
@@ -420,7 +429,8 @@ static struct slice carried_topic(const struct machine *machine, uint64_t key)
                : slice_text("");
 }
 
-/* Until the switch all delays are carried ones, so equal counts save reading them. */
+/* Whether no copied delay is lost. Until the switch all delays are copied ones, so equal counts
+ * show that without reading them. */
 static bool holds_all_delays(const struct machine *machine)
 {
     struct machine_counters counters;

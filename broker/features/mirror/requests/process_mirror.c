@@ -1,5 +1,5 @@
-/* The requests that steer a mirror and read its state (common/remoting/mirror/mirror_protocol.h).
- */
+/* The requests that control a mirror and read its state
+ * (common/remoting/mirror/mirror_protocol.h). */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/replication/relay.h"
@@ -93,7 +93,8 @@ static bool share_a_nameserver(const struct mirror_origin *a, const struct mirro
     return false;
 }
 
-/* Checks the source that a request gives, and restates it as the operation's data. */
+/* Validates the description of the source in the request's body, and re-encodes it into `text` as
+ * the operation's data. */
 static enum status take_source(const struct broker *broker, struct request *request,
                                struct operation_mirror *operation, bool standby, struct buf *text)
 {
@@ -108,7 +109,8 @@ static enum status take_source(const struct broker *broker, struct request *requ
     if (trouble == NULL && standby && !given.is_raftmq) {
         trouble = "only a raftmq source has a log that a standby can follow";
     }
-    // A start of a mirror that runs must repeat its source, whoever sends it.
+    // Starting a running mirror again must give exactly the stored source, so keep its "bySuper"
+    // flag whoever sends the request.
     bool repeats =
         alike && operation->action == MIRROR_START && mirror_phase_follows(mirror->phase);
     if (trouble == NULL &&
@@ -122,7 +124,8 @@ static enum status take_source(const struct broker *broker, struct request *requ
         mirror->source.size > 0) {
         trouble = "the kind of a mirror's source cannot change";
     }
-    // Any other source needs an empty group, or its messages would follow those of the first.
+    // A stopped mirror resumes only for the same source. Another source needs an empty group, or
+    // its messages would follow those of the first.
     if (alike && operation->action == MIRROR_START && mirror->phase == MIRROR_STOPPED &&
         share_a_nameserver(&given, &known)) {
         operation->action = MIRROR_RESUME;
@@ -134,7 +137,8 @@ static enum status take_source(const struct broker *broker, struct request *requ
                            : request_fail(request, STATUS_INVALID_ARGUMENT, "%s", trouble);
 }
 
-/* An operator's command cannot repeat the known source, because it is not shown the secret. */
+/* Sets "leaveRoutes" in the stored source. An operator's command cannot send the whole source
+ * again, because it never sees the secret key. */
 static enum status leave_routes(const struct broker *broker, struct request *request,
                                 struct operation_mirror *operation, struct buf *text)
 {
@@ -168,7 +172,8 @@ static uint8_t action_named(const struct command *command)
     return 0;
 }
 
-/* The source's log brings its super users. */
+/* Checks that the sender may choose a standby's source. That takes a super user, because the
+ * source's log brings its own super users. */
 static enum status check_standby(const struct broker *broker, struct request *request)
 {
     if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
@@ -253,7 +258,8 @@ enum status process_mirror_fence(struct broker *broker, struct request *request)
 
 /* --- The engine --------------------------------------------------------------------------- */
 
-/* Without a cluster key, only its address tells the node's own connection from others. */
+/* Whether the connection comes from this node itself. Without a cluster key, only its address can
+ * show that. */
 static bool is_own_node(const struct broker *broker, const struct channel *channel)
 {
     if (channel->via != NULL || channel->from_gateway) {

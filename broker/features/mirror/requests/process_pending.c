@@ -1,5 +1,5 @@
-/* RAFTMQ_MIRROR_PENDING: what waits in this group, for a mirror of it
- * (common/remoting/mirror/mirror_protocol.h). */
+/* Serves RAFTMQ_MIRROR_PENDING, which lists this group's half messages, delays, pops and consumer
+ * offsets for a mirror of the group (common/remoting/mirror/mirror_protocol.h). */
 #include "broker/core/access/access.h"
 #include "broker/core/read/reader.h"
 #include "broker/features/mirror/mirror.h"
@@ -14,13 +14,13 @@
 
 enum { PAGE_MESSAGES = LIMITS_PICK(READ_MESSAGES_MAX, 4), TERM_SIZE = 8, AFTER_MAX = 1024 };
 
-/* A response, while its messages are read. */
+/* A response that is being built while its messages are read from the log. */
 struct page {
     struct reply_to to;
-    struct buf records; /* Those that need no read. */
+    struct buf records; /* The encoded records that need no read from the log. */
     struct buf after;
     bool more;
-    size_t bytes; /* Of all its messages. */
+    size_t bytes; /* The total size of the page's messages. */
     uint32_t message_count;
     uint32_t count;
     struct mirror_record unread[PAGE_MESSAGES];
@@ -64,14 +64,16 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     }
     if (status == STATUS_OK) {
         respond(broker, page);
-    } else { // One that has left the log meanwhile is found elsewhere next time.
+    } else {
+        // If a message left the log during the read, ask for a retry, which finds its new place.
         broker_reply_status(broker, &page->to, status == STATUS_NOT_FOUND ? STATUS_BUSY : status,
                             NULL);
     }
     page_free(page);
 }
 
-/* Half of a body is left for the fields of its records, and for withdrawals. */
+/* Whether the message fits into the page. Messages may fill half of a body; the rest is for record
+ * fields and withdrawals. */
 static bool has_room(const struct page *page, const struct pending_message *message)
 {
     return page->message_count == 0 || (page->message_count < PAGE_MESSAGES &&
@@ -135,7 +137,8 @@ static enum status probe(struct broker *broker, struct request *request, struct 
     struct pending_message message;
     enum status status = STATUS_OK;
     uint32_t done = 0;
-    // A response fits into one CARRY: its records are few enough, and a large one comes alone.
+    // The response must fit into one MIRROR_CARRY request, so its records are limited, and a large
+    // message comes alone.
     for (; status == STATUS_OK && rest.size > 0 && done < MIRROR_RECORDS_MAX - PAGE_MESSAGES &&
            page->bytes <= MIRROR_BODY_MAX / 2;
          done++) {
@@ -149,7 +152,9 @@ static enum status probe(struct broker *broker, struct request *request, struct 
         if (begun && (!has_room(page, &message) || (large && done > 0))) {
             break;
         }
-        if (!waits || (begun && !large)) { // A DELAY replaces its half message by itself, too.
+        // A large delay needs no withdrawal first, because a DELAY record also replaces its half
+        // message.
+        if (!waits || (begun && !large)) {
             mirror_record_put(&(struct mirror_record){.kind = MIRROR_WITHDRAW, .key = asked.key},
                               &page->records);
         }
@@ -161,7 +166,8 @@ static enum status probe(struct broker *broker, struct request *request, struct 
     return status;
 }
 
-/* The state machine's cursor follows the term, because each replica has its own order. */
+/* Lists a page of consumer offsets or pops. The paging cursor is valid only in the term that issued
+ * it, because each replica lists in its own order. */
 static enum status list_progress(struct broker *broker, struct request *request,
                                  enum progress_listing listing, struct page *page)
 {

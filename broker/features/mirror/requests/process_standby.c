@@ -1,4 +1,4 @@
-/* Admits the requests of standby_wire.h, which the host serves. */
+/* Validates and authorizes the requests of standby_wire.h, and passes them to io/standby_host.c. */
 #include "broker/core/broker.h"
 #include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
@@ -30,7 +30,8 @@ enum status process_log_read(struct broker *broker, struct request *request)
             request, STATUS_NO_PERMISSION,
             "the log holds all messages and secrets, so only a super user reads it");
     }
-    // A deposed leader would deny entries that the standby has from its successor.
+    // Only a leader with a recent majority serves its log: a deposed one would deny entries that
+    // the standby got from its successor.
     if (!broker_leads(broker) || !broker->ports->quorum_fresh(broker->ports->context)) {
         return STATUS_NOT_LEADER;
     }

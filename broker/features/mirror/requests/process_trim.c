@@ -1,6 +1,5 @@
-/* MIRROR_TRIM: the mirror deletes what its source has deleted
- * (common/remoting/mirror/mirror_protocol.h).
- */
+/* Serves MIRROR_TRIM, by which a mirror deletes the messages that its source has deleted
+ * (common/remoting/mirror/mirror_protocol.h). */
 #include "broker/core/broker.h"
 #include "broker/features/lite/requests/lite_parts.h"
 #include "broker/features/mirror/mirror.h"
@@ -14,7 +13,8 @@ static void on_trimmed(struct broker *broker, const struct waiter *waiter,
                        const struct operation *operation, const struct operation_result *result)
 {
     struct command response;
-    // A lite queue that has gone or grown meanwhile stays as it is.
+    // STATUS_NOT_FOUND counts as success: a lite queue that was deleted or has grown meanwhile is
+    // left as it is.
     bool passed = result->status == STATUS_NOT_FOUND;
     if (result->status != STATUS_OK && !passed) {
         broker_reply_status(broker, &waiter->to, result->status, NULL);
@@ -27,8 +27,9 @@ static void on_trimmed(struct broker *broker, const struct waiter *waiter,
     broker_reply(broker, &waiter->to, &response);
 }
 
-/* Lite queues lose every entry below the position of a DISCARD. Queues are imported side by side,
- * so that must not pass a message that stays in any of them, nor one whose import is under way. */
+/* Finds the log position for a DISCARD, below which lite queues lose every entry. Queues are
+ * imported in parallel, so it must not exceed the position of any message that stays, or of one
+ * still being imported. */
 static enum status find_horizon(struct machine *machine, const struct topic *topic,
                                 const int64_t *fronts, uint64_t *horizon)
 {

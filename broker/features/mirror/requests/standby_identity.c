@@ -51,7 +51,8 @@ void standby_identity_capture(struct standby_identity *identity, const struct ma
     entry_begin(tail);
     capture_items(own, ITEMS_OWN, &identity->items);
     capture_items(own, ITEMS_SHARED, &identity->items);
-    // The members know each other by it, and so do the record and the nameservers.
+    // Keep the standby's lineage id, by which its members, the cluster record and the nameservers
+    // know the group.
     entry_put_item(tail, &(struct operation_item){ITEM_SET, machine_lineage_id(own),
                                                   item_key_slice(&lineage), slice_text("1")});
     put_mirror(machine_mirror(own), promoted, tail);
@@ -75,7 +76,9 @@ static uint64_t birth_of(struct slice text, uint64_t stamp)
 
 enum kinship { USER_ALONE, USER_SAME, USER_RIVAL };
 
-/* A group that has switched gives the source's users to the others, which then hold them twice. */
+/* Tells whether the standby's user is the same as the source's user of that name, or conflicts with
+ * it. They can be the same because a group that has already switched spreads the source's users to
+ * the other groups. */
 static enum kinship compare_user(const struct operation_item *own, const struct machine *copy)
 {
     const struct stored_user *user = machine_user_find(copy, slice_from(own->key, 1));

@@ -17,6 +17,7 @@ enum follow_verdict follow_judge(const struct log_head *reader, const struct log
     if (reader->index + 1 == log->first && reader->term == log->at.term) {
         return FOLLOW_CONTINUES;
     }
-    // Only a recovery or a restore takes a committed entry back, and both begin an epoch.
+    // The reader's entry is trimmed, so compare epochs: only a recovery or a restore takes back a
+    // committed entry, and both begin a new epoch.
     return epoch_of(reader->term) == epoch_of(log->end_term) ? FOLLOW_TRIMMED : FOLLOW_DIVERGED;
 }

@@ -1,5 +1,6 @@
-/* CARRY: the state of the source that is not in its queues. Records are independent: one that is
- * rejected changes nothing, and does not harm the others. */
+/* Applies CARRY, which brings the source's state that is in no queue: consumer offsets, pops, half
+ * messages and delays. Records are independent: a rejected one changes nothing, and does not affect
+ * the others. */
 #include "broker/features/lite/state/lite_life.h"
 #include "broker/features/mirror/state/mirror_internal.h"
 #include "broker/features/mirror/state/mirror_lite.h"
@@ -17,7 +18,8 @@ static bool is_name(struct slice text)
 
 /* --- Offsets and pops --------------------------------------------------------------------- */
 
-/* NULL if the record names no valid lite queue. Free it. */
+/* Returns a LITE_SEEK operation that sets the record's offset, or NULL if the record names no valid
+ * lite queue. The caller frees it. */
 static struct operation *seek_of(const struct machine *machine, const struct operation *carry,
                                  const struct mirror_record *record)
 {
@@ -107,7 +109,7 @@ static void withdraw(struct machine *machine, uint64_t key, const struct carried
     carried_delete(machine, key, carried);
 }
 
-/* A message of a record, checked. */
+/* The decoded and validated message of a HALF or DELAY record. */
 struct cargo {
     struct message message;
     struct message_terms terms;
@@ -170,7 +172,8 @@ static enum status carry_half(struct machine *machine, const struct operation *c
     return status == STATUS_TRANSACTION_DECIDED ? STATUS_OK : status;
 }
 
-/* Its producer may retry or recall it after the switch. Only the born time tells its age. */
+/* Indexes a copied delayed message, because its producer may retry or recall it after the switch.
+ * Its age in the deduplication window comes from its born time, the only one known. */
 static void remember_timer(struct machine *machine, const struct mirror_record *record,
                            const struct cargo *cargo, uint64_t due_ms)
 {
@@ -185,7 +188,8 @@ static void remember_timer(struct machine *machine, const struct mirror_record *
     timer_index_add(machine, topic, &cargo->message, cargo->hidden.position, due_ms);
 }
 
-/* `half`: what was carried under its key before its commit; or NULL. */
+/* Adds a delayed message from the source. `half` is the half message with the same key, which its
+ * commit turned into this delay; or NULL. */
 static enum status carry_delay(struct machine *machine, const struct mirror_record *record,
                                const struct cargo *cargo, const struct carried *half)
 {
@@ -256,7 +260,8 @@ static enum state_kind_id owner_of(const struct mirror_record *record)
     case MIRROR_HALF:
         return STATE_TRANSACTIONS;
     case MIRROR_DELAY:
-    case MIRROR_WITHDRAW: // Or a half message, which has the same answer.
+    case MIRROR_WITHDRAW:
+        // A withdrawal may also name a half message, but both kinds use the same handler.
         return STATE_DELAYS;
     }
     UNREACHABLE();

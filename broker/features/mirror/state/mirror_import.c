@@ -1,13 +1,14 @@
-/* IMPORT: messages of the source take the offsets that they have there.
+/* Applies IMPORT, which stores the source's messages at the queue offsets that they have there.
  *
- * The message keeps its store time. Its index entry has the highest time so far in its queue, so a
- * search by time finds the first message at or after that time although store times step back. */
+ * Each message keeps its store time. Its index entry has the highest time so far in its queue, so a
+ * search by time finds the first message at or after that time even if store times step back. */
 #include "broker/features/mirror/state/mirror_internal.h"
 #include "broker/machine/queues/window.h"
 #include "broker/machine/segments/imports.h"
 #include "broker/machine/transactions/foreign_halves.h"
 
-/* A store time further ahead of the log's would hide all later messages from a search by time. */
+/* An indexed store time is at most AHEAD_MAX_MS ahead of the log's clock, or it would hide all
+ * later messages from a search by time. */
 enum { AHEAD_MAX_MS = 60 * 1000, SECOND_MS = 1000 };
 
 static bool fits(const struct message *message, size_t size, const struct operation_mirror *import,
@@ -35,7 +36,8 @@ static bool all_fit(const struct operation_mirror *import)
     return true;
 }
 
-/* A producer that got no response from the source may send the message again after the switch. */
+/* Adds an imported message to the deduplication window, because a producer that got no response
+ * from the source may send it again after the switch. */
 static void remember_unique(struct machine *machine, const struct queue *queue, struct slice bytes,
                             struct slice unique_key, const struct index_entry *entry)
 {
@@ -99,7 +101,8 @@ static void append(struct machine *machine, const struct operation *operation, s
     *rest = slice_from(*rest, size);
 }
 
-/* May the messages go there, after a jump if they begin beyond the queue's end? */
+/* Whether the import may be applied. It must begin at the queue's end, or beyond it if the queue
+ * never had a message or the import declares the gap. */
 static bool continues(const struct operation_mirror *import, const struct queue *queue, bool begun)
 {
     uint64_t end = (uint64_t)queue->offset_next;
@@ -162,7 +165,7 @@ void import_foresee(const struct machine *machine, const struct operation *opera
     size_t size;
     enum status status =
         mirrored_queue_read(machine, import->name, (int32_t)import->queue_id, &row);
-    (void)status; // The scope has noted a miss.
+    (void)status; // The read only has to record a cache miss in the index_scope.
     if ((import->flags & MIRROR_DISPATCHES) == 0) {
         return;
     }

@@ -1,9 +1,9 @@
-/* What each event of the machine does to a mirror (state_kind.h). */
+/* Declares how the mirror's state reacts to each event of the state machine (state_kind.h). */
 #include "broker/features/mirror/state/mirror_life.h"
 #include "broker/machine/state_answers.h"
 
 // clang-format off
-/* A mirror's phase, its copied queues and its carried messages. */
+/* A mirror's phase, and its rows for the queues, half messages and delays that it has copied. */
 KIND(MIRROR,
     .checkpoint = RUNS(mirror_checkpoint),
     .hash = RUNS(mirror_hash),

@@ -1,4 +1,5 @@
-/* What the machine's frame does with its mirror (mirror_state.h). Private to broker/machine. */
+/* The functions that the state machine calls to checkpoint, hash and close the mirror's state
+ * (mirror_state.h), and when a topic is deleted. Only mirror_kind.c refers to them. */
 #ifndef BROKER_FEATURES_MIRROR_STATE_MIRROR_LIFE_H
 #define BROKER_FEATURES_MIRROR_STATE_MIRROR_LIFE_H
 

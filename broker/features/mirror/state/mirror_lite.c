@@ -1,4 +1,5 @@
-/* Imported messages in lite queues, and the order of those (mirror_lite.h). */
+/* Adds imported messages to their lite queues, and tracks whether those keep the source's order
+ * (mirror_lite.h). */
 #include "broker/features/mirror/state/mirror_lite.h"
 
 #include "broker/features/lite/state/lite_life.h"
@@ -12,7 +13,7 @@ enum { ORDER_SIZE = 16 };
 
 struct order {
     int64_t end;
-    uint64_t latest_ms; /* Of its last message. */
+    uint64_t latest_ms; /* The store time of the lite queue's last message. */
 };
 
 static struct key key_of(struct lite_place place)
@@ -55,7 +56,8 @@ int64_t mirror_lite_ordered_end(const struct machine *machine, struct lite_place
     return order_read(machine, place).end;
 }
 
-/* The lite queues that a message names, as LITE_MESSAGE would; false if there are none. */
+/* Finds the lite queues that a message names, in the form of a LITE_MESSAGE operation. Returns
+ * false if there are none. */
 static bool lite_queues_of(const struct message *message, struct operation_lite *lite)
 {
     *lite = (struct operation_lite){0};
@@ -70,7 +72,8 @@ static bool lite_queues_of(const struct message *message, struct operation_lite 
     return operation_body_valid(OPERATION_LITE_MESSAGE, lite);
 }
 
-/* The next offset that Apache has noted in a message; -1 if there is none. */
+/* Takes the next offset off the list of LMQ offsets that Apache stores in a message. Returns -1 if
+ * there is none. */
 static int64_t take_offset(struct slice *offsets)
 {
     struct slice text;
@@ -119,7 +122,7 @@ void lite_dispatch_foresee(const struct machine *machine, const struct message *
     struct lite_place place = {.topic = lite.topic};
     for (struct slice rest = lite.names; lite_list_next(&rest, &place.name);) {
         enum status status = lite_queue_read(machine, place, &queue);
-        (void)status; // The scope has noted a miss.
+        (void)status; // The read only has to record a cache miss in the index_scope.
         (void)order_read(machine, place);
     }
 }

@@ -1,10 +1,12 @@
-/* MIRROR: the phases of a mirror, and which operations each admits. */
+/* Applies MIRROR, which changes a mirror's phase or a source's fence, and decides which operations
+ * each phase admits. */
 #include "broker/features/lite/state/lite_state.h"
 #include "broker/features/mirror/state/mirror_internal.h"
 #include "broker/machine/consumers/forks.h"
 
 enum {
-    /* Elections that the source may still hold after its version was read. */
+    /* The group registers this far above the source's last known version, which further elections
+     * there may still raise. */
     VERSION_HEADROOM = 1 << 20,
     SOURCE_VERSION_BITS = 62,
 };
@@ -41,7 +43,8 @@ static uint64_t version_floor(const struct mirror *mirror)
     if (!mirror_has_switched(mirror)) {
         return 0;
     }
-    // Like the half offsets, it then exceeds that of a source which was a mirror itself.
+    // Use at least half_first, which grows with the start time, so that the version also exceeds
+    // that of a source that was once a mirror itself.
     return above > mirror->half_first ? above : mirror->half_first;
 }
 
@@ -64,7 +67,8 @@ struct mirror_standing mirror_standing(const struct machine *machine)
     };
 }
 
-/* The offsets and pops may be ahead of the messages, if the source was lost. */
+/* Makes the group serve clients. It raises the event `promoted`, because the copied offsets and
+ * pops may be ahead of the copied messages if the source was lost. */
 static void begin_serving(struct machine *machine)
 {
     STATE_RAISE(promoted, machine);
@@ -87,7 +91,8 @@ static enum status enter(struct machine *machine, enum mirror_phase phase)
     return STATUS_OK;
 }
 
-/* A queue that has ever had a message would give the source's messages other offsets. */
+/* Whether the group can become a mirror. No queue may ever have had a message, or the source's
+ * messages would get other offsets. */
 static bool is_empty(const struct machine *machine)
 {
     const struct machine_counters *counters = &machine->meta.counters;
@@ -197,7 +202,8 @@ static enum status promote(struct machine *machine)
                                                       : enter(machine, MIRROR_PROMOTING);
 }
 
-/* What the source knew as a mirror stays, for the messages that it has carried. */
+/* Writes the standby's mirror state into the source's state that it takes over. If the source was
+ * once a mirror itself, the other members stay, because the messages that it copied need them. */
 static void adopt(struct machine *machine, const struct operation_mirror *adopt)
 {
     struct mirror *mirror = machine->mirror;
@@ -229,7 +235,8 @@ static enum status finish(struct machine *machine)
     return status;
 }
 
-/* Only an operator starts, promotes or finishes a mirror, or begins a cut-over. */
+/* Whether the engine may make this change of phase. Only an operator starts, promotes or finishes a
+ * mirror, or begins a cut-over. */
 static bool is_engine_step(const struct mirror *mirror, enum mirror_phase to)
 {
     switch (mirror->phase) {
@@ -237,7 +244,7 @@ static bool is_engine_step(const struct mirror *mirror, enum mirror_phase to)
         return to == (mirror->stop ? MIRROR_STOPPED : MIRROR_COPYING);
     case MIRROR_SWITCHING:
         return to == MIRROR_DONE;
-    case MIRROR_PROMOTING: // To done only if no member has a copy.
+    case MIRROR_PROMOTING: // The engine goes straight to MIRROR_DONE only if no member has a copy.
         return true;
     default:
         break;
@@ -286,10 +293,12 @@ static enum status step(struct machine *machine, const struct operation_mirror *
 
 static bool changes_fence(const struct mirror *mirror, uint8_t to, uint64_t owner)
 {
-    if (to == FENCE_FENCED) { // A deposed engine's request may arrive late.
+    // Never overwrite an existing fence, because a deposed engine's request may arrive late.
+    if (to == FENCE_FENCED) {
         return mirror->fence == FENCE_NONE;
     }
-    // Whoever says "replaced" serves already.
+    // Anyone may set FENCE_REPLACED, since that sender already serves the clients. Only the owner
+    // lifts an owned fence.
     return to == FENCE_REPLACED || owner == 0 ||
            (mirror->fence == FENCE_FENCED &&
             (mirror->fence_owner == owner || mirror->fence_owner == 0));
@@ -305,7 +314,8 @@ static enum status fence(struct machine *machine, uint8_t to, uint64_t owner)
     if (mirror_phase_is_passive(mirror->phase)) {
         return STATUS_MIRRORING;
     }
-    // A mirror of release 0.3 names no owner, and would take any fence for its own.
+    // Reject a fence without an owner while another cut-over holds one: it comes from a mirror of
+    // release 0.3, which would take that fence for its own.
     if (to == FENCE_FENCED && owner == 0 && mirror->fence_owner > FENCE_OWNER_UNNAMED) {
         return STATUS_EXISTS;
     }
@@ -317,7 +327,7 @@ static enum status fence(struct machine *machine, uint8_t to, uint64_t owner)
     return STATUS_OK;
 }
 
-/* The actions that name their mirror. */
+/* Applies the actions that are addressed to an existing mirror by its id. */
 static enum status steer(struct machine *machine, const struct operation_mirror *operation)
 {
     if (machine->mirror->phase == MIRROR_TAKING_OVER && operation->action != MIRROR_CUT_OVER &&

@@ -1,4 +1,4 @@
-/* The mirror's rows; docs/storage.md has their layout. */
+/* Encodes and stores the mirror's state as rows of the store; docs/storage.md has their layout. */
 #include "broker/features/mirror/state/mirror_internal.h"
 
 #include <stdlib.h>
@@ -7,7 +7,7 @@ enum { STATE_FLAGS_SIZE = 4, QUEUE_VALUE_SIZE = 24, CARRIED_VALUE_SIZE = 25 };
 enum { BY_TIME_KEY_SIZE = 18 };
 enum { FLAG_PROMOTED = 1, FLAG_STANDBY = 2 };
 
-/* In the order of the state's row. */
+/* The 64-bit members of struct mirror, in the order in which its row stores them. */
 static const size_t numbers[] = {
     offsetof(struct mirror, id),
     offsetof(struct mirror, started_ms),
@@ -34,7 +34,7 @@ static const size_t numbers[] = {
 enum {
     NUMBER_COUNT = sizeof numbers / sizeof numbers[0],
     STATE_SIZE = STATE_FLAGS_SIZE + (8 * NUMBER_COUNT),
-    OWNED_STATE_SIZE = STATE_SIZE + 8, /* While the fence has an owner. */
+    OWNED_STATE_SIZE = STATE_SIZE + 8, /* The row's size while the fence has an owner. */
 };
 
 static struct key key_of(enum key_family family, uint8_t kind)
@@ -154,7 +154,7 @@ void mirror_checkpoint(struct machine *machine, struct kv_batch *batch)
     mirror->dirty = 0;
 }
 
-/* The size stands for the source, which holds a secret. */
+/* Only the size of the source's description is hashed, because it holds a secret. */
 uint64_t mirror_hash(const struct machine *machine)
 {
     const struct mirror *mirror = machine->mirror;
@@ -177,7 +177,8 @@ void mirror_close(struct machine *machine)
 
 /* --- Queues ------------------------------------------------------------------------------- */
 
-/* With `end` 0, the beginning of the keys of a topic's queues; with 1, their end. */
+/* With `end` 0, returns the lower bound of the keys of a topic's queues; with 1, the upper
+ * bound. */
 static struct key key_of_topic(struct slice topic, uint8_t end)
 {
     struct key key = key_family_first(KEY_MIRRORED_QUEUE);

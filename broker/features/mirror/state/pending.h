@@ -1,6 +1,7 @@
-/* What waits in a broker group, for a mirror that has this group as its source
- * (REQUEST_RAFTMQ_MIRROR_PENDING). All of it reads paged rows, so it runs within a scope
- * (store_access.h), whose status tells of a miss. Feature level 3. Loop thread only. */
+/* Lists a broker group's half messages, delays, pops and consumer offsets for a mirror that has
+ * this group as its source (REQUEST_RAFTMQ_MIRROR_PENDING). All functions read paged rows, so they
+ * run within an index_scope (store_access.h), whose status reports a cache miss. Feature level 3.
+ * Loop thread only. */
 #ifndef BROKER_FEATURES_MIRROR_STATE_PENDING_H
 #define BROKER_FEATURES_MIRROR_STATE_PENDING_H
 
@@ -9,35 +10,42 @@
 
 /* An open half message or a delay, in a topic that exists. Valid until the next apply. */
 struct pending_message {
-    struct mirror_record record; /* Without the message. Its key is the first position. */
+    /* The record without its message. Its key is the position at which the message was first
+     * stored. */
+    struct mirror_record record;
     const struct topic *topic;
     uint32_t size;
     uint32_t crc;
     bool parked;
 };
 
-/* False if none has this first position. */
+/* Finds the open half message or delay that was first stored at position `key`. Returns false if
+ * there is none. */
 bool machine_pending_find(const struct machine *machine, uint64_t key, struct pending_message *out);
 
-/* A message, and where a listing meets it: at its first position, or at a relocated body's. */
+/* A pending message in a listing. `key` is the position at which it was first stored, and `place`
+ * is its sort key: the same position, or that of its relocated body. */
 struct pending_place {
     uint64_t place;
     uint64_t key;
 };
 
-/* The lowest `max` places above `after`; returns how many. It looks at all open half messages. */
+/* Fills `out` with the `max` lowest places above `after`, and returns how many there are. It visits
+ * all open half messages. */
 uint32_t machine_pending_places(const struct machine *machine, uint64_t after, uint32_t max,
                                 struct pending_place *out);
 
 enum progress_listing {
     LIST_OFFSETS,
-    LIST_UNACKNOWLEDGED, /* The same, but a group that pops stands at its lowest delivery. */
+    /* Like LIST_OFFSETS, but a consumer group that pops is listed at its lowest unacknowledged
+     * message. */
+    LIST_UNACKNOWLEDGED,
     LIST_POPPED,
 };
 
-/* Appends one page of records, and moves the cursor, which is empty at first. It is valid on this
- * replica only. STATUS_PENDING: there is another page. STATUS_STALE: the offsets that the cursor
- * names were deleted, or it is none; begin again. */
+/* Appends one page of records, and advances `cursor`, which is empty at first and valid only on
+ * this replica. Returns STATUS_PENDING if there is another page. Returns STATUS_STALE if the cursor
+ * is invalid or its offsets were deleted; the caller must then start over. */
 WARN_UNUSED enum status machine_list_progress(const struct machine *machine,
                                               enum progress_listing listing, struct buf *cursor,
                                               struct buf *records);

@@ -1,4 +1,4 @@
-/* The half messages and delays of pending.h. */
+/* Implements the listing of half messages and delays that pending.h declares. */
 #include "broker/features/mirror/state/pending.h"
 #include "broker/machine/delays/delay_rows.h"
 
@@ -40,7 +40,7 @@ bool machine_pending_find(const struct machine *machine, uint64_t key, struct pe
     return out->topic != NULL;
 }
 
-/* The lowest places so far, rising. */
+/* The `max` lowest places seen so far, in rising order. */
 struct lowest {
     struct pending_place *places;
     uint32_t count;
@@ -59,7 +59,8 @@ static void offer(struct lowest *lowest, struct pending_place place)
     lowest->places[at] = place;
 }
 
-/* A place's key ends with the place, and its value with the first position. */
+/* Offers the first delays in a range of rows to `lowest`. Each row's key ends with the delay's
+ * place, and its value with the position at which it was first stored. */
 static void offer_delays(const struct machine *machine, struct key from, struct key to,
                          struct lowest *lowest)
 {

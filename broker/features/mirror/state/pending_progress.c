@@ -1,7 +1,7 @@
-/* The consumer offsets and deliveries of pending.h.
+/* Implements the listing of consumer offsets and unacknowledged pops that pending.h declares.
  *
- * A cursor is `u32` queue, `u64` offset, and the key of the next row: one of offsets, or, after all
- * of those, a cursor of a lite queue. */
+ * A cursor is a `u32` queue id, a `u64` offset, and the key of the next row. The rows of consumer
+ * offsets come first, and then those of the offsets in lite queues. */
 #include "broker/features/lite/state/lite_state.h"
 #include "broker/features/mirror/state/pending.h"
 #include "broker/machine/consumers/backlog.h"
@@ -10,7 +10,7 @@
 enum {
     AT_OFFSET = 4,
     AT_KEY = 12,
-    /* A row that is begun below this fits. */
+    /* A page takes another row only below this many records, so that the whole row still fits. */
     PAGE_RECORDS = LIMITS_PICK(MIRROR_RECORDS_MAX - QUEUES_PER_TOPIC_MAX - 1, 8),
     PAGE_QUEUES = 16384,
     PAGE_LITE_ROWS = LIMITS_PICK(256, 4),
@@ -22,7 +22,7 @@ struct page {
     enum progress_listing listing;
     struct buf *records;
     uint32_t count;
-    /* Where the present row begins, and goes on if it is cut short. */
+    /* The queue and offset at which the current row begins, or resumes if it is cut short. */
     int32_t queue_id;
     int64_t offset;
     bool cut_short;
@@ -34,7 +34,8 @@ static void put(struct page *page, const struct mirror_record *record)
     page->count++;
 }
 
-/* The lowest deliveries of a queue from an offset on, rising, at most max. */
+/* Fills `out` with a queue's `max` lowest deliveries at or above `from`, in rising order, and
+ * returns how many there are. */
 static uint32_t deliveries_from(const struct machine *machine, const struct pop_queue *queue,
                                 int64_t from, uint32_t max, struct machine_popped *out)
 {
@@ -100,7 +101,8 @@ static void visit_queue(void *context, struct slice group, struct slice topic, i
     }
 }
 
-/* `key` is the row to begin with, and then the one to go on with. */
+/* Lists rows of consumer offsets until the page is full. `key` names the first row, and on return
+ * the row to continue with. */
 static enum status list_rows(struct page *page, struct buf *key)
 {
     struct buf present = {0};
@@ -133,7 +135,8 @@ static struct slice take_name(struct slice *rest)
     return name;
 }
 
-/* A mirror's lite queue may begin at another offset, so the record gives the time too. */
+/* Lists a consumer group's offset in a lite queue. The record also has the store time, because the
+ * mirror's lite queue may begin at another offset. */
 static void put_lite_cursor(struct page *page, struct slice key)
 {
     struct slice rest = slice_from(key, 1);

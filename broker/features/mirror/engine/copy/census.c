@@ -18,7 +18,7 @@ static uint64_t hash_of(struct slice key)
     return hash == 0 ? 1 : hash;
 }
 
-/* The slot that has the hash, or would take it. */
+/* Returns the slot that holds the hash, or the free slot where it belongs. */
 static uint64_t *slot_of(const struct census_round *round, uint64_t hash)
 {
     ASSERT(round->count < round->capacity);

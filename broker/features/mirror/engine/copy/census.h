@@ -1,19 +1,19 @@
-/* Which keys a listing that repeats has shown, in this round or the last. It keeps only 64-bit
- * hashes: at most 32 bytes for a key in each of the two rounds. Pure; any one thread. */
+/* A set of the keys that a periodic listing has returned in its current or previous round. It keeps
+ * only 64-bit hashes: at most 32 bytes per key in each of the two rounds. Pure; any one thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_COPY_CENSUS_H
 #define BROKER_FEATURES_MIRROR_ENGINE_COPY_CENSUS_H
 
 #include "common/base/map.h"
 
-enum { CENSUS_MAX = 16 * 1024 * 1024 }; /* Keys of one round. */
+enum { CENSUS_MAX = 16 * 1024 * 1024 }; /* The most keys that one round records. */
 
 struct census_round {
-    uint64_t *slots; /* 0: free. */
-    size_t capacity; /* 0, or a power of two. */
+    uint64_t *slots; /* A hash table of key hashes; 0 marks a free slot. */
+    size_t capacity; /* The number of slots: 0 or a power of two. */
     size_t count;
 };
 
-/* Zeroed, it is valid. */
+/* A zeroed struct is a valid, empty set. */
 struct census {
     struct census_round present;
     struct census_round last;
@@ -23,7 +23,7 @@ void census_close(struct census *census);
 void census_add(struct census *census, struct slice key);
 void census_end_round(struct census *census);
 bool census_has(const struct census *census, struct slice key);
-/* Whether keys may have been left out. */
+/* True if a round reached CENSUS_MAX keys, so census_has() may miss some. */
 bool census_is_full(const struct census *census);
 
 #endif

@@ -19,7 +19,8 @@ static bool is_comparable(const struct copy_queue *queue)
 static void begin_round(struct continuity *continuity, const struct context *context,
                         struct copier *copier)
 {
-    // Another master may lack the last messages of its predecessor.
+    // A lost connection counts as a change of the source, because a new master may lack its
+    // predecessor's last messages.
     copier->changes += continuity->breaks != context->source_side.breaks;
     copier->has_unproven = false;
     continuity->breaks = context->source_side.breaks;
@@ -35,8 +36,9 @@ static void begin_round(struct continuity *continuity, const struct context *con
     }
 }
 
-/* True when the queue has been judged. The newest message shows a lost tail, and the oldest one a
- * new topic whose later messages were already appended to the old one's. */
+/* Compares a queue's newest and oldest message with the source's; returns true when finished. The
+ * newest reveals a lost tail. The oldest reveals a recreated topic whose later messages were
+ * already appended to the old topic's copy. */
 static bool judge(struct continuity *continuity, struct context *context, struct copier *copier,
                   struct sample *sample, struct copy_queue *queue)
 {
@@ -67,7 +69,7 @@ static bool judge(struct continuity *continuity, struct context *context, struct
     }
 }
 
-/* True if no queue is left for it. */
+/* Checks one due queue after another in this sample slot. Returns true when none is left. */
 static bool run_sample(struct continuity *continuity, struct context *context,
                        struct copier *copier, struct sample *sample)
 {

@@ -153,7 +153,9 @@ static void fail(struct copier *copier, struct context *context, struct copy_que
     if (queue->health != QUEUE_DIVERGED) {
         set_health(copier, queue, halts ? QUEUE_HALTED : QUEUE_FAILING);
     }
-    if (halts) { // The other queues' delays and half messages must not wait for it.
+    // A catch-up skips a halted queue, so that the other queues' delays and half messages need not
+    // wait.
+    if (halts) {
         reach_goal(copier, queue);
     }
     restart_at(copier, queue, halts ? queue->batch_offset : 0);
@@ -172,7 +174,8 @@ void copier_diverge(struct copier *copier, struct context *context, struct copy_
     rest(copier, context, queue);
 }
 
-/* Without messages it moves the cursor over a gap; or at offset 0, asks for the cursor. */
+/* Sends the queue's batch to the local group. An empty batch moves the cursor over a gap or, at
+ * offset 0, only asks for the cursor. */
 static void import(struct context *context, struct copy_queue *queue)
 {
     struct draft draft;
@@ -202,7 +205,8 @@ static void import(struct context *context, struct copy_queue *queue)
     call_send(&queue->import, &context->home_bulk, &draft, CALL_TIMEOUT_MS);
 }
 
-/* The topic was deleted here. A new queue would take an old cursor for its beginning. */
+/* Resets a topic's cursors after it was deleted locally. Otherwise a recreated queue would begin at
+ * the old cursor. */
 static void forget_cursors(struct copier *copier, struct context *context, struct copy_topic *topic)
 {
     for (int32_t i = 0; i < topic->queue_count; i++) {
@@ -216,7 +220,7 @@ static void forget_cursors(struct copier *copier, struct context *context, struc
     copier->layout++;
 }
 
-/* False if the queue must rest. */
+/* Handles the response to an import. Returns false if the queue must back off. */
 static bool take_import(struct copier *copier, struct context *context, struct copy_queue *queue)
 {
     int64_t next;
@@ -258,7 +262,8 @@ static bool take_import(struct copier *copier, struct context *context, struct c
     return true;
 }
 
-/* False if the queue must rest. */
+/* Adds the messages that have arrived to the queue's batch. Returns false if the queue must back
+ * off. */
 static bool take_messages(struct copier *copier, struct context *context, struct copy_queue *queue)
 {
     while (queue->batch.size < 2 * IMPORT_SIZE) {
@@ -288,7 +293,8 @@ static bool take_messages(struct copier *copier, struct context *context, struct
     return true;
 }
 
-/* `in_turn`: no other queue has waited longer for room. */
+/* Advances the copy of one queue. `in_turn` means that no other queue has waited longer to send a
+ * pull. */
 static void step_queue(struct copier *copier, struct context *context, struct copy_queue *queue,
                        bool in_turn)
 {
@@ -370,7 +376,8 @@ static bool take_offset(struct copier *copier, struct sweep_slot *slot)
         slot->question = SWEEP_END;
         return true;
     }
-    // A commit may still arrive in it, and nothing tells when the last one did.
+    // The time of the last message counts as unknown: a commit may still arrive in a queue without
+    // write access, and no request tells when the last one did.
     set_bounds(copier, slot,
                &(struct topic_stats_entry){.queue.queue_id = slot->queue_id++,
                                            .offset_min = slot->first,
@@ -380,7 +387,8 @@ static bool take_offset(struct copier *copier, struct sweep_slot *slot)
     return true;
 }
 
-/* True when it is done. The statistics of older Apache versions have only the write queues. */
+/* Reads the bounds of a topic's queues; returns true when done. Older Apache versions list only the
+ * write queues in their statistics, so the other queues are asked for one by one. */
 static bool sweep_topic(struct copier *copier, struct context *context, struct sweep_slot *slot,
                         struct copy_topic *topic)
 {
@@ -409,7 +417,7 @@ static bool sweep_topic(struct copier *copier, struct context *context, struct s
     return true;
 }
 
-/* False while the slot has a topic. */
+/* Reads the bounds of one topic after another. Returns true when no topic is left. */
 static bool step_sweep_slot(struct copier *copier, struct context *context, struct sweep_slot *slot)
 {
     for (;;) {

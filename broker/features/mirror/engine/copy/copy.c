@@ -34,7 +34,8 @@ void copy_halt(struct copy *copy, struct context *context)
     peer_close(&context->home_bulk);
 }
 
-/* Sizes are known only when responses arrive, so a low rate also allows few pulls at a time. */
+/* Applies the rate limit; returns true if pulls must pause. A low rate also limits the number of
+ * concurrent pulls, because a response's size is known only when it arrives. */
 static bool throttle(struct copy *copy, const struct context *context, int64_t rate)
 {
     uint64_t bytes = copy->copier.flow.bytes + copy->scans.bytes;
@@ -52,7 +53,8 @@ static bool throttle(struct copy *copy, const struct context *context, int64_t r
     return copy->credit < 0;
 }
 
-/* Offsets count only if the source was still the same after they were read. */
+/* Copies consumer offsets. Those of a raftmq source are used only after a later check has shown
+ * that the source has not lost its data. */
 static void copy_offsets(struct copy *copy, struct context *context)
 {
     if (context->apache || !copy->offsets.unconfirmed ||
@@ -70,7 +72,8 @@ void copy_step(struct copy *copy, struct context *context, int64_t rate)
     }
     if (!context->apache) {
         source_life_step(&copy->life, context);
-        // After a time without a look, it may be another cluster, whose offsets mean nothing here.
+        // Copy nothing before the first identity check: the source may have been replaced by
+        // another cluster, whose offsets mean nothing here.
         if (copy->life.rounds.completed == 0) {
             return;
         }

@@ -26,7 +26,8 @@ struct slice dropped_offset(const struct context *context)
     return json_get_text(context->notes, "dropped");
 }
 
-/* As clients name it. */
+/* Returns the topic of an offset record as clients name it, which is the LMQ name for a lite
+ * queue. */
 static const char *topic_of(const struct mirror_record *own, char to[QUEUE_NAME_SIZE])
 {
     const struct slice only = own->lite.size > 0 ? own->lite : own->topic;
@@ -54,7 +55,8 @@ static bool is_named(const struct dropped *dropped, struct slice group)
     return json_object_getn(dropped->groups, (const char *)group.data, group.size) != NULL;
 }
 
-/* It names every consumer group, because no second look is possible once the source is lost. */
+/* Adds a dropped offset to the operator's text. The text names every affected consumer group,
+ * because the search cannot be repeated once the source is lost. */
 static void note(struct dropped *dropped, const struct context *context,
                  const struct mirror_record *own)
 {
@@ -94,8 +96,9 @@ static bool search(struct call *call, struct context *context, const struct mirr
     return true;
 }
 
-/* A lite queue's offsets go with it whenever it expires. That is no loss, unless the source has a
- * message which the offset has passed. Only times are the same on both sides. */
+/* Decides whether a lite queue's offset that the source lacks is a loss. Offsets are deleted
+ * whenever their lite queue expires, so it is one only if the source still has a message that the
+ * offset has passed. The comparison uses times, because offsets differ between the sides. */
 static enum finding judge_lite(struct dropped *dropped, struct context *context,
                                const struct mirror_record *own)
 {
@@ -108,7 +111,8 @@ static enum finding judge_lite(struct dropped *dropped, struct context *context,
     return needed > first ? FINDING_NEW : FINDING_NONE;
 }
 
-/* True when `text` has all that this look has found. */
+/* Checks the next page of local offsets against the source's. Returns true when dropped->text holds
+ * all findings. */
 static bool look(struct dropped *dropped, struct context *context, const struct offsets *offsets,
                  const struct copier *copier)
 {

@@ -134,7 +134,8 @@ void items_forget(struct items *items, enum item_kind kind, struct slice name)
 {
     struct item *item = find(items, kind, name);
     if (item != NULL && item->written != 0) {
-        item->written = 1; // It was written, so its deletion is still repeated.
+        // Not 0, so that the item is still deleted here if the source deletes it.
+        item->written = 1;
     }
 }
 
@@ -170,7 +171,7 @@ void items_remove_unlisted(struct items *items, struct context *context, struct 
         if (kind == ITEM_TOPIC) {
             copier_put_topic(copier, context, item->name, 0);
         }
-        // No request deletes a mode.
+        // A consume mode is only forgotten, because no request deletes one.
         if (kind == ITEM_MODE || item->written == 0 ||
             item->breaks != context->source_side.breaks) {
             drop(items, item);
@@ -232,7 +233,8 @@ static void finish(struct items *items, struct context *context, struct copier *
     struct item *item = write->item;
     ASSERT(item != NULL);
     bool written = call_ok(&write->call);
-    // A nameserver that is down must not hold up the others' work.
+    // Retry a write that may succeed later, except to a nameserver: one that is down must not hold
+    // up the other writes.
     if (!written && item->kind != ITEM_ORDER && call_may_retry(&write->call) &&
         write->call.status != STATUS_LIMIT && write->call.status != STATUS_GROUP_UNKNOWN &&
         write->call.status != STATUS_TOPIC_UNKNOWN) {
@@ -245,7 +247,8 @@ static void finish(struct items *items, struct context *context, struct copier *
     call_reset(&write->call);
     write->item = NULL;
     if (item->removing) {
-        copier->layout += item->kind == ITEM_GROUP; // The source may have kept its offsets.
+        // A deleted consumer group's offsets are sent again, since the source may have kept them.
+        copier->layout += item->kind == ITEM_GROUP;
         drop(items, item);
         return;
     }

@@ -32,7 +32,8 @@ void metadata_close(struct metadata *metadata)
 
 /* --- Topics, groups, modes ---------------------------------------------------------------- */
 
-/* The attributes that have an effect here. Each is set or removed. */
+/* Appends the topic attributes that raftmq supports, each as "+key=value" or, if the source lacks
+ * it, as "-key". */
 static void put_attributes(struct items *items, const struct topic_config *topic, bool apache,
                            struct buf *out)
 {
@@ -46,7 +47,8 @@ static void put_attributes(struct items *items, const struct topic_config *topic
                 value = topic->attributes[i].value;
             }
         }
-        // RocketMQ's commit log keeps a message for fileReservedTime, whatever reserve.time says.
+        // For an Apache source, reserve.time may only extend retention, because Apache keeps a
+        // message for fileReservedTime whatever that attribute says.
         if (apache && strcmp(keys[k], TOPIC_RESERVE_EXTEND_ONLY) == 0) {
             value = slice_text("true");
         }
@@ -86,7 +88,7 @@ static void want_topic(struct items *items, const struct topic_config *topic, bo
     draft_flag(&draft, FIELD_CLOSE_TOPIC, true);
     int32_t count =
         topic->read_queues > topic->write_queues ? topic->read_queues : topic->write_queues;
-    // The replica rejects a count outside this range.
+    // An invalid queue count is stored as 0; the local replica will reject the topic.
     items_want(items, ITEM_TOPIC, 0, topic->name, &draft)->queue_count =
         count < 0 || count > QUEUES_PER_TOPIC_MAX ? 0 : count;
     buf_close(&attributes);
@@ -98,7 +100,8 @@ static bool is_name(struct slice text)
     return text.size > 0 && name_set(&name, text);
 }
 
-/* A raftmq source serves removed queues until they are empty (docs/decisions/0061). */
+/* Returns the topic with enough read queues to cover removed ones, which a raftmq source serves
+ * until they are empty (docs/decisions/0061). */
 static struct topic_config with_removed_queues(struct topic_config topic,
                                                const struct copier *copier)
 {
@@ -252,7 +255,8 @@ static bool plan_orders(struct metadata *metadata, const struct context *context
 
 /* --- Users -------------------------------------------------------------------------------- */
 
-/* A new object of the array's elements by their `key`; NULL if the response holds no array. */
+/* Returns a new object that maps each element of the response's JSON array by its member `key`;
+ * NULL if the response holds no array. */
 static json_t *index_by(const struct call *call, const char *key)
 {
     struct slice text = call_body(call);
@@ -271,7 +275,9 @@ static json_t *index_by(const struct call *call, const char *key)
     return index;
 }
 
-/* The claim reaches the log before the user does. `size`: of the names that are claimed. */
+/* Records in the engine's notes that the mirror owns this user; the notes reach the log before the
+ * user is created. *size tracks the size of the recorded names. Returns false if the name does not
+ * fit. */
 static bool claim_user(struct context *context, const char *name, size_t *size)
 {
     if (json_object_get(json_object_get(context->notes, "users"), name) != NULL) {
@@ -335,7 +341,8 @@ static void want_users(struct items *items, struct context *context, json_t *use
     }
 }
 
-/* A user whose deletion the mirror did not witness stays (items.h), and keeps its rights. */
+/* Warns about copied users that the source no longer has. If the mirror did not witness the
+ * deletion (items.h), such a user stays and keeps its rights. */
 static void review_claims(struct items *items, struct context *context, const json_t *users,
                           const json_t *own)
 {
@@ -380,7 +387,8 @@ static bool plan_users(struct metadata *metadata, struct context *context)
         enum table failed = users == NULL ? TABLE_USERS
                             : own == NULL ? TABLE_OWN_USERS
                                           : TABLE_POLICIES;
-        // A cluster without a cluster key has no users, and admits everybody.
+        // Uncopied users do not block a cut-over if this cluster has no cluster key, because it
+        // then has no users and admits everybody.
         bool missed = tables[TABLE_OWN_USERS].status != STATUS_NOT_SUPPORTED;
         (missed ? items_block : items_warn)(&metadata->items, "the users were not copied: %s",
                                             call_why(&tables[failed], why));
@@ -402,7 +410,8 @@ static bool read_tables(struct metadata *metadata, struct context *context,
     done &=
         call_ask(&tables[TABLE_GROUPS], &context->master, REQUEST_GET_ALL_SUBSCRIPTIONGROUP_CONFIG);
     done &= call_ask(&tables[TABLE_MODES], &context->master, REQUEST_GET_ALL_MESSAGE_REQUEST_MODE);
-    // A nameserver that hangs must not lengthen the write pause.
+    // Skip the nameserver while a cut-over has paused writes, since one that hangs would lengthen
+    // the pause.
     if (!context->unthrottled) {
         draft_init(&orders, REQUEST_GET_KVLIST_BY_NAMESPACE);
         draft_text(&orders, "namespace", slice_text(ORDER_NAMESPACE));
@@ -413,14 +422,16 @@ static bool read_tables(struct metadata *metadata, struct context *context,
         done &= call_ask(&tables[TABLE_POLICIES], &context->master, REQUEST_AUTH_LIST_ACL);
         done &= call_ask(&tables[TABLE_OWN_USERS], &context->home, REQUEST_AUTH_LIST_USER);
     }
-    // A broker that only authenticates cannot list policies.
+    // If listing the policies failed, read the settings: a broker that only authenticates has no
+    // policies to list.
     if (done && call_ok(&tables[TABLE_USERS]) && !call_ok(&tables[TABLE_POLICIES])) {
         done = call_ask(&tables[TABLE_SETTINGS], &context->master, REQUEST_GET_BROKER_CONFIG);
     }
     return done;
 }
 
-/* The table that is unusable, or TABLE_COUNT. */
+/* Queues the writes that the source's tables call for. Returns the table that is unusable, or
+ * TABLE_COUNT on success. */
 static enum table plan(struct metadata *metadata, struct context *context,
                        const struct source_broker *source, struct copier *copier)
 {
@@ -478,8 +489,8 @@ static void end_round(struct metadata *metadata, struct context *context)
     rounds_end(context, &metadata->rounds, PERIOD_MS);
 }
 
-/* Whether the source may serve a queue that is not copied: by the last sweep, or for lack of one.
- */
+/* Whether the source may serve a queue that is not being copied, because the last poll of its
+ * queues showed more, or there has been none. */
 static bool lacks_queues(const struct copier *copier)
 {
     MAP_FOREACH(node, &copier->topics)
@@ -495,7 +506,8 @@ static bool lacks_queues(const struct copier *copier)
 void metadata_step(struct metadata *metadata, struct context *context, struct source_broker *source,
                    struct copier *copier, struct rounds *life)
 {
-    // The name of the source's cluster tells its system topics.
+    // Wait until the source's cluster name is known, because it identifies some of its system
+    // topics.
     if (part_rests(context, PART_METADATA) || source->cluster.size == 0) {
         return;
     }
@@ -517,14 +529,16 @@ void metadata_step(struct metadata *metadata, struct context *context, struct so
     }
     if (metadata->state == METADATA_WRITING && notes_are_written(context) &&
         items_write(&metadata->items, context, copier)) {
-        // Whoever awaits a round takes a queue that is still unknown for deleted.
+        // Learn of all the source's queues before the round ends, because callers that wait for a
+        // round treat an unknown queue as deleted.
         if (!context->apache && !metadata->swept && lacks_queues(copier)) {
             metadata->state = METADATA_SWEEPING;
         } else {
             end_round(metadata, context);
         }
     }
-    // A sweep does not get past a topic that was deleted since, until the topics are read again.
+    // Also go on if the poll of the queues fails: it cannot get past a deleted topic until the
+    // topics are read again.
     if (metadata->state == METADATA_SWEEPING &&
         (rounds_await(context, &copier->sweeps, &metadata->ticket) ||
          part_rests(context, PART_BOUNDS))) {

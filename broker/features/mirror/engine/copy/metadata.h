@@ -1,6 +1,6 @@
-/* Copies the source's topics, consumer groups, consume modes, order configuration and users, round
- * after round. It changes only users that it has created, which the notes list ("users").
- * During a cut-over, each round also reads the users back. Engine thread. */
+/* Copies the source's topics, consumer groups, consume modes, order configuration and users, in
+ * repeated rounds. It changes only users that it has created, which the engine's notes in the log
+ * list ("users"). During a cut-over, each round also reads the users back. Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_COPY_METADATA_H
 #define BROKER_FEATURES_MIRROR_ENGINE_COPY_METADATA_H
 
@@ -25,25 +25,29 @@ struct metadata {
     enum { METADATA_IDLE, METADATA_READING, METADATA_WRITING, METADATA_SWEEPING } state;
     uint64_t breaks;
     uint64_t ticket;
-    bool swept;                  /* In this round. */
-    struct data_version version; /* Of the source's topics. */
+    bool swept; /* This round has already waited for the copier to poll the source's queues. */
+    struct data_version version; /* The version of the source's topic table. */
     struct call tables[TABLE_COUNT];
     struct items items;
-    size_t rejected_topics;    /* In the last complete round. */
-    struct buf rejected_names; /* Theirs, each with a NUL. */
-    /* Of the source's claims, as last read: whether the notes' "claim" is among them, and the
-     * lowest other one, or an empty name. */
+    /* The number of topics that the local group rejected in the last complete round. */
+    size_t rejected_topics;
+    struct buf rejected_names; /* The names of the rejected topics, each ending in a NUL. */
+    /* A cut-over claims its source by creating a consumer group there. `claimed` says whether the
+     * last listing had this mirror's claim. `rival` is the lowest name of another mirror's claim,
+     * or empty. */
     bool claimed;
     struct name rival;
     size_t warning_count;
     char warning[PROBLEM_TEXT_SIZE];
-    char obstacle[PROBLEM_TEXT_SIZE]; /* What clients would miss after a switch; empty: nothing. */
+    /* Describes missing metadata that forbids a cut-over; empty if there is none. */
+    char obstacle[PROBLEM_TEXT_SIZE];
 };
 
-/* The metadata must not move. */
+/* The struct must not move in memory afterwards. */
 void metadata_init(struct metadata *metadata, const struct context *context);
 void metadata_close(struct metadata *metadata);
-/* A raftmq source's tables count only after a round of `life` (source_life.h). */
+/* Advances the metadata copy. Tables from a raftmq source are used only after a round of `life`
+ * (source_life.h) has confirmed that the source has not lost its data. */
 void metadata_step(struct metadata *metadata, struct context *context, struct source_broker *source,
                    struct copier *copier, struct rounds *life);
 

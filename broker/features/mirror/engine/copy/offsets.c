@@ -6,7 +6,8 @@
 
 enum { PERIOD_MS = 500, KNOWN_MAX = 1024 * 1024 };
 
-/* An offset that was sent. Beyond KNOWN_MAX, the others are sent in every round. */
+/* An offset that was sent to the local group. At most KNOWN_MAX are remembered; the others are sent
+ * in every round. */
 struct known {
     struct map_node node;
     int64_t offset;
@@ -74,7 +75,8 @@ static void put_place(const struct mirror_record *record, struct buf *key)
     mirror_record_put(&place, key);
 }
 
-/* A topic that was made anew has lost its offsets here, so a change of the layout sends all. */
+/* Queues one of the source's offsets for sending if it has changed. A change of copier->layout
+ * sends all offsets, because a recreated topic has lost its local ones. */
 static void offer(struct offsets *offsets, const struct copier *copier,
                   const struct mirror_record *record)
 {
@@ -107,7 +109,8 @@ static void offer(struct offsets *offsets, const struct copier *copier,
         known->round = offsets->rounds.begun;
         known->layout = copier->layout;
     }
-    // A time becomes an offset when it is applied, which is exact only once all is copied.
+    // In exact mode, always resend a record that has a time: the group converts the time to an
+    // offset, which is exact only once all messages are copied.
     if (changed || (record->time_ms != 0 && offsets->round_mode == OFFSETS_EXACT)) {
         carrier_add(&offsets->carrier, record);
     }
@@ -193,7 +196,7 @@ static bool take_page(struct offsets *offsets, const struct copier *copier)
     return status == STATUS_NOT_FOUND;
 }
 
-/* True after the last page. */
+/* Reads the next page of the source's offsets. Returns true after the last page. */
 static bool read_offsets(struct offsets *offsets, struct context *context,
                          const struct copier *copier)
 {
@@ -219,7 +222,8 @@ static bool read_offsets(struct offsets *offsets, struct context *context,
     return !more;
 }
 
-/* Best effort: a lost one only repeats some messages. */
+/* Sends the queued offsets as ordinary commits that can only raise an offset; returns true when
+ * done. Failures are ignored, because a lost commit only repeats some messages. */
 static bool raise_offsets(struct offsets *offsets, struct context *context)
 {
     struct slice rest = slice_from(buf_slice(&offsets->carrier.queued), offsets->raised_size);
@@ -254,7 +258,8 @@ void offsets_step(struct offsets *offsets, struct context *context, const struct
 {
     if (offsets->mode == OFFSETS_RAISE && offsets->round_mode != OFFSETS_RAISE &&
         offsets->state != OFFSETS_IDLE) {
-        // The group takes no records any more; the queued ones become raises.
+        // After the switch the group rejects MIRROR_CARRY, so the queued offsets are sent as
+        // ordinary commits instead.
         call_reset(&offsets->carrier.call);
         offsets->round_mode = OFFSETS_RAISE;
     }

@@ -1,4 +1,4 @@
-/* Copies the source's consumer offsets, round after round, and sends only those that changed.
+/* Copies the source's consumer offsets in repeated rounds, sending only those that have changed.
  * Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_COPY_OFFSETS_H
 #define BROKER_FEATURES_MIRROR_ENGINE_COPY_OFFSETS_H
@@ -11,50 +11,55 @@ enum { RAISE_WINDOW = 32 };
 
 enum offsets_mode {
     OFFSETS_FOLLOW,
-    /* As FOLLOW, but a raftmq source states where pop groups stand, not their lowest unacknowledged
-     * message: POP records go with them. */
+    /* Like OFFSETS_FOLLOW, but for a consumer group that pops, a raftmq source gives its real
+     * offset instead of its lowest unacknowledged message. The unacknowledged messages are then
+     * copied as POP records. */
     OFFSETS_EXACT,
-    /* After the switch: clients with an old route still commit at the source. Only a change there
-     * counts, and it can only raise an offset. */
+    /* For the time after the switch, when clients with an old route still commit offsets at the
+     * source. Only offsets that change there are copied, and they can only raise the local ones. */
     OFFSETS_RAISE,
 };
 
-/* Zeroed, it is valid. */
+/* A zeroed struct is valid. */
 struct offsets {
     struct rounds rounds;
-    enum offsets_mode mode; /* The owner may change it; a round keeps that of its beginning. */
+    /* The caller may change the mode at any time; a running round keeps the mode that it began
+     * with. */
+    enum offsets_mode mode;
     enum offsets_mode round_mode;
-    bool held; /* By the owner: no round begins. */
-    /* The next step would act on what was just read. The owner may check the source first, and
-     * clears this. */
+    bool held; /* Set by the caller to keep new rounds from beginning. */
+    /* Set when the next step would act on offsets that were just read. The caller may check the
+     * source's identity first, and clears this flag. */
     bool unconfirmed;
     enum { OFFSETS_IDLE, OFFSETS_READING, OFFSETS_WRITING } state;
     struct call call;
     struct buf after;
     struct map known;
-    struct census places; /* Of a raftmq source's offsets. */
+    /* The consumer groups and queues for which a raftmq source has offsets. */
+    struct census places;
     struct carrier carrier;
     struct call raises[RAISE_WINDOW];
     size_t raised_size;
-    uint64_t rejected; /* In the last round. */
-    struct body table; /* Apache's last table, with the system's offsets. */
+    uint64_t rejected; /* The number of offsets that the local group rejected in the last round. */
+    /* The last offset table from an Apache source, including its system consumer groups. */
+    struct body table;
 };
 
 void offsets_release(struct offsets *offsets);
 void offsets_step(struct offsets *offsets, struct context *context, const struct copier *copier);
 
-/* The next round sends all offsets again. */
+/* Makes the next round send all offsets again. */
 void offsets_resend(struct offsets *offsets);
 /* Visits the source's offsets as the last round sent them, except those in lite queues. */
 void offsets_each(const struct offsets *offsets,
                   void (*visit)(void *argument, const struct mirror_record *record),
                   void *argument);
-/* Whether the last round found no offset at the source in the place of `own`. It means nothing
- * while `places` is full. */
+/* True if, in the last round, the source had no offset for the consumer group and queue of `own`.
+ * The result is meaningless while offsets->places is full. */
 bool offsets_source_lacks(const struct offsets *offsets, const struct mirror_record *own);
 
-/* From Apache's table of the last round: the "offsetTable" object, or NULL; and one offset, or -1.
- */
+/* These read the last offset table from an Apache source. offsets_table() returns its "offsetTable"
+ * object or NULL; offsets_find() returns one offset or -1. */
 json_t *offsets_table(const struct offsets *offsets);
 int64_t offsets_find(const struct offsets *offsets, struct slice topic, struct slice group,
                      int32_t queue_id);

@@ -43,7 +43,9 @@ static void raise_alarm(struct context *context)
     notes_changed(context);
 }
 
-/* A leader has applied all that was committed before its term. */
+/* Returns false, and raises the alarm, if the source's lineage has changed or its term or applied
+ * index has fallen. A failover cannot cause that, because a leader has applied all that was
+ * committed before its term. */
 static bool is_same(struct source_life *life, struct context *context, const json_t *status)
 {
     const json_t *known = json_object_get(context->notes, "life");
@@ -71,7 +73,8 @@ static bool is_same(struct source_life *life, struct context *context, const jso
     return true;
 }
 
-/* A cluster may have no record yet, but one that has shown a record must show it again. */
+/* Whether the source has the same cluster record as before. A source may have no record yet, but
+ * once it has shown one, it must keep showing it. */
 static bool has_same_record(struct source_life *life, struct context *context)
 {
     const struct slice noted = json_get_text(context->notes, "record");

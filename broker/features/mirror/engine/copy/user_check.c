@@ -2,7 +2,8 @@
 
 #include <strings.h>
 
-/* Each side has its own spelling, and leaves out what is the default. */
+/* Compares the member `key` of two objects. It ignores case and uses `usual` for a missing value,
+ * because each side has its own spelling and omits defaults. */
 static bool words_agree(const json_t *one, const json_t *other, const char *key, const char *usual)
 {
     const char *a = json_string_value(json_object_get(one, key));

@@ -55,8 +55,8 @@ void attempt_note(struct cutover *cutover, const char *key, int64_t value)
     notes_changed(cutover->context);
 }
 
-/* Each attempt has its own owner, so that the late abort of one cannot undo the next one's fence.
- */
+/* Each attempt draws its own owner id for a raftmq source's fence, so that the late abort of one
+ * attempt cannot lift the next one's fence. */
 void attempt_note_fence(struct cutover *cutover)
 {
     attempt_note(cutover, "fencedMs", attempt_wall_ms(cutover));
@@ -197,7 +197,8 @@ static enum fence_holder holder_of(const struct cutover *cutover, const json_t *
 {
     const struct slice fence = json_get_text(status, "fence");
     int64_t own = json_get_i64(attempt_notes(cutover), "owner", FENCE_OWNER_UNNAMED);
-    // Below feature level 4, it names no owner. An attempt that release 0.3 began has no claim.
+    // Below feature level 4 the fence names no owner, so it is ours if we claimed the source, or if
+    // release 0.3, which makes no claims, began this attempt.
     bool entitled = own == FENCE_OWNER_UNNAMED || attempt_has_claimed(cutover);
     if (slice_equals_text(fence, "fenced")) {
         return attempt_has_fenced(cutover) &&
@@ -333,7 +334,7 @@ static enum cutover_state begin_standby(struct cutover *cutover)
     if (context->phase == MIRROR_TAKING_OVER) {
         return CUTOVER_TAKE_OVER;
     }
-    // That of an earlier leader, which did not make it final.
+    // Discard a takeover decision that an earlier leader logged but did not make final.
     if (json_object_del(attempt_notes(cutover), "takeOver") == 0) {
         notes_changed(context);
     }
@@ -359,7 +360,8 @@ static void follow_log(struct cutover *cutover)
     follower_step(cutover->follower, context, json_get_i64(cutover->ledger->status, "rate", 0));
 }
 
-/* The operator's wishes arrive as phases, and so do the steps that cannot be taken back. */
+/* Enters the state that the logged phase calls for. Operators' commands and irreversible steps both
+ * reach the engine as changes of phase. */
 static void follow_phase(struct cutover *cutover)
 {
     struct context *context = cutover->context;
@@ -399,7 +401,9 @@ static enum task check_route_first(struct cutover *cutover)
     return step_check_route(cutover);
 }
 
-/* After the switch, retention would make room by deleting what was just copied. */
+/* Runs the current state's function. Before the switch it fails instead if the source has lost
+ * data, a queue is halted, or the disk is so full that retention would delete the copied
+ * messages. */
 static enum task run_step(struct cutover *cutover)
 {
     if (cutover->route_check == ROUTE_CHECK_DUE && cutover->context->phase == MIRROR_FENCING) {
@@ -423,7 +427,7 @@ void cutover_step(struct cutover *cutover)
     follow_phase(cutover);
     route_watch_step(&cutover->route, context, &cutover->copy->source,
                      json_get_bool(cutover->ledger->status, "promoted", false));
-    // After the final round, the records stay as they are.
+    // Stop following the source's half messages and delays after the final round, in CUTOVER_CARRY.
     if (cutover->follower == NULL && !context->apache && cutover->state <= CUTOVER_CARRY) {
         standby_step(&cutover->standby, context, cutover->copy);
     }

@@ -1,6 +1,10 @@
-/* The cut-over and its abort (docs/decisions/0073). The phase and the notes in the log say what may
- * have been done to the source; a new leader derives its step from them and repeats the rest.
- * Whatever raises a doubt before the switch aborts. Engine thread. */
+/* A cut-over moves clients from the source to its mirror without losing a message
+ * (docs/decisions/0073). It catches up while the source serves, then stops the source's writes (the
+ * fence), copies and verifies the rest, and makes this group serve (the switch). Any doubt before
+ * the switch aborts it, which restores the source.
+ *
+ * The phase and the engine's notes in the log say what may have been done to the source; a new
+ * leader derives its step from them and repeats the rest. Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_CUTOVER_CUTOVER_H
 #define BROKER_FEATURES_MIRROR_ENGINE_CUTOVER_CUTOVER_H
 
@@ -18,31 +22,33 @@
 enum cutover_state {
     CUTOVER_NONE,
     CUTOVER_INSPECT,
-    CUTOVER_CLEAR, /* Withdraws what an earlier attempt carried. */
-    /* These three repeat, with the source in service, until they are quick. */
+    CUTOVER_CLEAR, /* Removes the pending messages that an earlier attempt copied. */
+    /* These three states repeat, while the source still serves, until one round of them is
+     * quick. */
     CUTOVER_CATCH_UP,
     CUTOVER_COMPARE,
     CUTOVER_SCAN,
     CUTOVER_CLAIM,
     CUTOVER_SURVEY,
     CUTOVER_HOLD,
-    /* The write pause. */
+    /* From this state until the switch, the source is fenced, so clients cannot write. */
     CUTOVER_STOP,
     CUTOVER_PROVE,
     CUTOVER_DRAIN,
     CUTOVER_CARRY,
     CUTOVER_VERIFY,
     CUTOVER_CONFIRM,
-    /* A standby that follows the log takes these, with STOP and PROVE after the first. */
+    /* A standby that follows its source's log goes through AUDIT, STOP, PROVE, SETTLE and
+     * TAKE_OVER. */
     CUTOVER_AUDIT,
     CUTOVER_SETTLE,
     CUTOVER_TAKE_OVER,
     CUTOVER_SWITCH,
-    /* The group serves. */
+    /* In the next three states, this group has switched and serves clients. */
     CUTOVER_ROUTE,
     CUTOVER_RETIRE,
     CUTOVER_FOLLOW,
-    /* The abort. */
+    /* The remaining states abort the cut-over. */
     CUTOVER_GIVE_UP,
     CUTOVER_RESTORE,
     CUTOVER_RELEASE,
@@ -59,10 +65,11 @@ struct cutover {
     struct audit audit;
     struct fronts fronts;
     struct route_watch route;
-    enum { ROUTE_CHECK_DONE, ROUTE_CHECK_DUE } route_check; /* An attempt begins with it. */
+    /* Whether this attempt must still check that it can take over the source's routes. */
+    enum { ROUTE_CHECK_DONE, ROUTE_CHECK_DUE } route_check;
     bool promoting;
     enum cutover_state state;
-    /* Of the current state. */
+    /* The next members belong to the current state; step_enter() resets most of them. */
     unsigned stage;
     uint64_t entered_ms;
     uint64_t wait_until_ms;
@@ -71,16 +78,18 @@ struct cutover {
     struct call call;
     struct buf after;
     struct carrier carrier;
-    /* Of the attempt. */
-    uint64_t round_ms;      /* When the last round of preparation began, */
-    int64_t round_store_ms; /* also as a store time of the source, */
-    uint64_t catch_up_ms;   /* and how long its catch-up took. */
+    /* The remaining members belong to the whole cut-over attempt. */
+    uint64_t round_ms;      /* When the last catch-up round before the fence began. */
+    int64_t round_store_ms; /* A store time that the source had reached when that round began. */
+    uint64_t catch_up_ms;   /* How long the catch-up of the last round took. */
     unsigned rounds;
     struct host inspected;
-    uint64_t held_until_ms; /* The hold has taken effect by then; 0: there is none yet. */
+    /* When the source's background work will have paused (CUTOVER_HOLD); 0 before that state. */
+    uint64_t held_until_ms;
     unsigned drains;
     unsigned undispatched;
-    int64_t position; /* The end of the source's commit log, as the proof began. */
+    /* The end of an Apache source's commit log, which must not move while it is fenced. */
+    int64_t position;
     struct fence fence;
     struct fence_note note;
     struct verifier verifier;
@@ -90,15 +99,17 @@ struct cutover {
     struct standby standby;
 };
 
-/* Borrows its arguments for life, and must not move. */
+/* Borrows its arguments for the cut-over's lifetime. The struct must not move in memory
+ * afterwards. */
 void cutover_init(struct cutover *cutover, struct context *context, struct ledger *ledger,
                   struct copy *copy);
 void cutover_close(struct cutover *cutover);
 void cutover_step(struct cutover *cutover);
 
-/* False after an abort, and when a promotion has overtaken a step: a fresh one must go on. */
+/* Whether this struct can handle the mirror's current phase. False after an abort, or when a
+ * promotion has interrupted a step; the caller must then replace it with a new one. */
 bool cutover_can_follow(const struct cutover *cutover);
-/* Static text. */
+/* Returns the name of the current step for operators, as a static string. */
 const char *cutover_step_name(const struct cutover *cutover);
 
 #endif

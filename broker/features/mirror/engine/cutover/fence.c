@@ -73,7 +73,7 @@ static void add_member(struct fence *fence, size_t *count, struct host host)
     member->retry_ms = 0;
 }
 
-/* Connections stay from one task to the next. */
+/* Lists the replicas that a new task addresses. Connections are reused from the previous task. */
 static void begin(struct fence *fence, const struct context *context, enum fence_goal goal)
 {
     const struct host_list replicas = source_replicas(context);
@@ -85,7 +85,7 @@ static void begin(struct fence *fence, const struct context *context, enum fence
     fence->side.credentials = context->source_side.credentials;
     bool all = goal == GOAL_SURVEY || goal == GOAL_RETIRE;
     for (size_t i = 0; all && i < replicas.count; i++) {
-        // A node of this cluster may have inherited the address.
+        // Skip this cluster's own nodes, which may have inherited an address of the source.
         if (!host_is_own(context->group, replicas.hosts[i])) {
             add_member(fence, &count, replicas.hosts[i]);
         }
@@ -122,14 +122,15 @@ static json_t *old_values(struct slice config, bool master)
     return old;
 }
 
-/* The role goes back first, and in a request of its own, so that the timers never see it. */
+/* Appends the old settings of the highest fence level that is still in place. So the role is
+ * restored first, in its own request, and Apache's timers never run while it is a slave. */
 static void put_restoration(struct slice config, const json_t *old, int lowest, struct buf *out)
 {
     for (int level = LEVEL_STOP; level >= lowest && out->size == 0; level--) {
         for (size_t i = 0; i < FENCE_SETTING_COUNT; i++) {
             const struct fence_setting *setting = &fence_settings[i];
             struct slice value = json_get_text(old, setting->key);
-            // A replica that has lost an election since is a slave by right.
+            // Do not restore the master role of a replica that has lost an election since.
             bool deposed =
                 strcmp(setting->key, FENCE_ROLE) == 0 && !config_is(config, "brokerId", "0");
             if ((int)setting->level == level && value.size > 0 && !deposed &&
@@ -157,7 +158,7 @@ static void put_changes(struct slice config, const json_t *old, enum fence_goal 
         }
     }
     snprintf(id, sizeof id, "%zu", RETIRED_ID + index);
-    // A change of brokerPermission makes the broker register at once.
+    // Retiring also changes brokerPermission, which makes the broker register at once.
     if (goal == GOAL_RETIRE &&
         (!config_is(config, "brokerId", id) || !config_is(config, "brokerPermission", "0"))) {
         buf_printf(out, "brokerId=%s\nbrokerPermission=0\n", id);
@@ -193,7 +194,7 @@ static enum task take_config(struct fence *fence, struct context *context,
     bool master = host_equals(member->peer.host, context->master.host);
     bool ending = goal == GOAL_RESTORE || goal == GOAL_REOPEN || goal == GOAL_RETIRE;
     host_text(member->peer.host, address);
-    // The address may belong to another broker by now.
+    // Check the broker's name first, because the address may belong to another broker by now.
     if (!config_is(config, "brokerName", context->group->name.text)) {
         return master && !ending
                    ? task_fail(context, "%s is not %s", address, context->group->name.text)
@@ -202,7 +203,8 @@ static enum task take_config(struct fence *fence, struct context *context,
     if (!ending && master != config_is(config, "brokerId", "0")) {
         return task_fail(context, "the source has changed its master");
     }
-    // A mirror of release 0.3 fences without a claim.
+    // Look for another mirror's fence in the settings, since release 0.3 fences without claiming
+    // the source.
     if (goal == GOAL_SURVEY && (config_is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100) ||
                                 config_is(config, FENCE_SENDS, FENCE_YEAR_2100))) {
         return task_fail(context,
@@ -217,13 +219,16 @@ static enum task take_config(struct fence *fence, struct context *context,
     }
     struct buf changes = {0};
     json_t *old = json_incref(json_object_get(noted(context, "members"), address));
-    // It was down during the cut-over, or the group was promoted without one.
+    // No old settings were recorded if the replica was down during the cut-over, or if the group
+    // was promoted without a cut-over.
     old = old != NULL ? old : old_values(config, config_is(config, "brokerId", "0"));
     if (goal == GOAL_CLOSE || goal == GOAL_STOP ||
         (goal == GOAL_HOLD && noted(context, "held") != NULL)) {
         put_changes(config, old, GOAL_HOLD, 0, &changes);
     }
-    bool hold_lifted = master && changes.size > 0; // The hold did not wait for a slow replica.
+    // Only the master must still have the settings of GOAL_HOLD, which did not wait for slow
+    // replicas.
+    bool hold_lifted = master && changes.size > 0;
     put_changes(config, old, goal, (size_t)(member - fence->members), &changes);
     json_decref(old);
     call_reset(&member->call);
@@ -315,7 +320,7 @@ enum task fence_step(struct fence *fence, struct context *context, enum fence_go
         failed = failed || task == TASK_FAILED;
         working = working || task == TASK_WORKING;
     }
-    // One replica's refusal must not keep the others from being restored or retired.
+    // A failure at one replica must not keep the others from being restored or retired.
     fence->failed = fence->failed || failed;
     if (working && (!fence->failed || goal == GOAL_RESTORE || goal == GOAL_RETIRE)) {
         return TASK_WORKING;

@@ -1,8 +1,8 @@
-/* Stops an Apache broker by its settings, and restores them (docs/decisions/0073). The notes have
- * each old value before it changes: "cutover": {"master", "members": {address: {key: value}}}.
- * Only retiring, which is never undone, reaches replicas beyond those.
- * Every task first reads the settings and writes only what differs, so it can be repeated.
- * Engine thread. */
+/* Stops an Apache broker's writes by changing its settings (the fence), and restores them
+ * (docs/decisions/0073). Each old value is in the engine's logged notes before it changes:
+ * "cutover": {"master", "members": {address: {key: value}}}. Only retiring, which is never undone,
+ * reaches replicas that are not listed there. Every task first reads the settings and writes only
+ * what differs, so it can be repeated. Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_CUTOVER_FENCE_H
 #define BROKER_FEATURES_MIRROR_ENGINE_CUTOVER_FENCE_H
 
@@ -10,16 +10,18 @@
 #include "broker/features/mirror/engine/links/source.h"
 #include "common/remoting/mirror/source_fence.h"
 
-/* Each of the first four includes those before it. */
+/* What fence_step() does to the source's settings. Each of the first four goals includes those
+ * before it. */
 enum fence_goal {
     GOAL_HOLD = LEVEL_HOLD,
-    GOAL_CLOSE = LEVEL_CLOSE, /* This and the next fail unless the hold is still in place. */
+    /* GOAL_CLOSE and GOAL_STOP fail unless the settings of GOAL_HOLD are still in place. */
+    GOAL_CLOSE = LEVEL_CLOSE,
     GOAL_STOP = LEVEL_STOP,
     GOAL_RETIRE,  /* The broker gives up id 0 and serves no reads. This is not undone. */
-    GOAL_REOPEN,  /* The old role. */
-    GOAL_RESTORE, /* All old values. */
+    GOAL_REOPEN,  /* Restores only the broker's old role. */
+    GOAL_RESTORE, /* Restores all old settings. */
     GOAL_CHECK,   /* Changes nothing, and fails unless GOAL_STOP still holds. */
-    GOAL_SURVEY,  /* Changes nothing, and puts the old values into the notes' "cutover". */
+    GOAL_SURVEY,  /* Changes nothing; records the current settings in the notes' "cutover". */
 };
 
 struct fence_member {
@@ -30,28 +32,32 @@ struct fence_member {
     uint64_t retry_ms;
 };
 
-/* Zeroed, it is valid. It must not move. */
+/* A zeroed struct is valid. It must not move in memory. */
 struct fence {
     bool running;
     bool failed;
-    struct side side; /* Of its own: a replica that is down says nothing about the master. */
+    /* Separate from context->source_side, so that a replica that is down does not count as a lost
+     * connection to the master. */
+    struct side side;
     json_t *survey;
     size_t count;
     struct fence_member members[SOURCE_REPLICAS_MAX];
 };
 
-/* Also ends a task that is under way. */
+/* Frees the connections, and cancels a running task. */
 void fence_close(struct fence *fence);
 
-/* Waits for the master, and with GOAL_RESTORE for all replicas. With `patient` false it waits for
- * none that cannot be reached. */
+/* Advances the source's replicas towards `goal`. With `patient`, it retries an unreachable master,
+ * and for GOAL_RESTORE every unreachable replica. Otherwise it skips those that it cannot reach. */
 enum task fence_step(struct fence *fence, struct context *context, enum fence_goal goal,
                      bool patient);
 
-/* For how long the master may keep outcomes in memory after the hold, by its old settings. */
+/* Returns for how long the master may still keep transaction outcomes in memory after GOAL_HOLD,
+ * according to its old batch interval. */
 uint64_t fence_batch_ms(const struct context *context);
 
-/* TASK_FAILED if a broker with these settings hides pending state, or would ignore the fence. */
+/* Returns TASK_FAILED if a broker with these settings hides pending state, or would ignore the
+ * fence. */
 enum task fence_inspect(struct context *context, struct slice config);
 
 #endif

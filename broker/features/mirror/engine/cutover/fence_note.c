@@ -57,7 +57,8 @@ enum task fence_note_step(struct fence_note *note, struct context *context,
         taken = taken || call_ok(&note->calls[i]);
         waiting = waiting || note->calls[i].state == CALL_WAITING;
     }
-    // A nameserver that hangs must not lengthen the write pause. The newest note counts.
+    // One nameserver's success is enough, since readers use the newest note and a nameserver that
+    // hangs must not prolong the write pause. Only a deletion waits for all.
     if (waiting && (!taken || kind == NOTE_DELETED)) {
         return TASK_WORKING;
     }

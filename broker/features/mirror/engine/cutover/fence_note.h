@@ -1,4 +1,5 @@
-/* Writes the note of source_fence.h to all of the source's nameservers. Engine thread. */
+/* Stores the source's old settings at all of its nameservers, as source_fence.h describes, so that
+ * an operator can lift the fence without this group. Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_CUTOVER_FENCE_NOTE_H
 #define BROKER_FEATURES_MIRROR_ENGINE_CUTOVER_FENCE_NOTE_H
 
@@ -6,7 +7,7 @@
 
 enum note_kind { NOTE_FENCING, NOTE_SWITCHING, NOTE_DELETED };
 
-/* Zeroed, it is valid. It must not move. */
+/* A zeroed struct is valid. It must not move in memory. */
 struct fence_note {
     bool sent;
     struct peer peers[SOURCE_REPLICAS_MAX];
@@ -14,8 +15,8 @@ struct fence_note {
 };
 
 void fence_note_close(struct fence_note *note);
-/* TASK_DONE once a nameserver has it; TASK_FAILED if none takes it within seconds. It borrows the
- * source's side until it is closed. */
+/* Writes or deletes the note. Returns TASK_DONE once one nameserver has accepted that, and
+ * TASK_FAILED if none does within seconds. Borrows source->side until fence_note_close(). */
 enum task fence_note_step(struct fence_note *note, struct context *context,
                           struct source_broker *source, enum note_kind kind);
 

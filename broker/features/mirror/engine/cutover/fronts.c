@@ -34,7 +34,8 @@ static void enter(struct fronts *fronts, struct context *context, enum fronts_st
     context->again = true;
 }
 
-/* NULL, with a problem, unless the call has succeeded with JSON. */
+/* Returns the JSON body of the finished call. Reports a problem and returns NULL if there is
+ * none. */
 static json_t *take_json(struct fronts *fronts, struct context *context)
 {
     const struct slice text = call_body(&fronts->call);
@@ -47,7 +48,7 @@ static json_t *take_json(struct fronts *fronts, struct context *context)
     return json;
 }
 
-/* Its offsets mean the same messages on both sides. */
+/* Whether the queue's offsets are known to refer to the same messages on both sides. */
 static bool continues(const struct copy_queue *queue)
 {
     return queue != NULL && queue->health != QUEUE_DIVERGED && !queue->unproven;
@@ -80,7 +81,8 @@ static void plan_queues(struct fronts *fronts, struct copier *copier)
 
 /* --- Lite queues -------------------------------------------------------------------------- */
 
-/* Finds the topics that have lite queues. True after the last page. */
+/* Finds the local topics that have lite queues, one page at a time. Returns true after the last
+ * page. */
 static bool list_spaces(struct fronts *fronts, struct context *context, const struct copier *copier)
 {
     struct draft draft;
@@ -102,7 +104,8 @@ static bool list_spaces(struct fronts *fronts, struct context *context, const st
             }
         } else if (!fronts->keeps_lmqs &&
                    json_get_i64(row, "next", 0) > json_get_i64(row, "first", 0)) {
-            // Any LMQ may hold messages of this queue, of which the mirror has the only copy.
+            // Trim no LMQ: any of them may hold messages of this queue, of which the mirror has the
+            // only copy.
             fronts->keeps_lmqs = true;
             log_warn(context->ports->log, "the cut-over repeats no deletion of LMQs",
                      "group=%s; the source lacks messages of the topic %s",
@@ -126,7 +129,8 @@ static void end_space(struct fronts *fronts)
     buf_clear(&fronts->cursor);
 }
 
-/* The rows behind `after`; NULL until they have come. Without the topic, the space ends. */
+/* Returns the current topic's lite queues after the name `after`, or NULL while the response is
+ * pending. If the peer lacks the topic, it moves on to the next topic. */
 static json_t *list_lite(struct fronts *fronts, struct context *context, struct peer *peer,
                          struct slice after)
 {
@@ -160,9 +164,10 @@ static int64_t count_of(const json_t *row)
     return first >= 0 && end > first ? end - first : 0;
 }
 
-/* The offsets of a lite queue differ between the sides, its order may, and so may the clocks. So an
- * entry goes only if it is older than the source's first, and as many stay as the source has.
- * `theirs` is NULL if the source lacks the queue. False while a response is due. */
+/* Plans the trim of one lite queue; returns false while it waits for the source. `theirs` is NULL
+ * if the source lacks the queue. Offsets differ between the sides, and order and clocks may too. So
+ * an entry is deleted only if it is older than the source's first, and as many entries stay as the
+ * source has. */
 static bool plan_lite(struct fronts *fronts, struct context *context, const json_t *own,
                       const json_t *theirs)
 {
@@ -204,7 +209,8 @@ static bool plan_lite(struct fronts *fronts, struct context *context, const json
     return true;
 }
 
-/* Both lists rise by name. */
+/* Compares a page of local lite queues with the source's, by merging the two lists, which are
+ * sorted by name. */
 static void compare_lite(struct fronts *fronts, struct context *context)
 {
     while (fronts->compared < json_array_size(fronts->own)) {
@@ -272,7 +278,8 @@ static void send_trim(struct call *call, struct context *context, const struct c
     for (size_t i = 0; i < json_array_size(queues); i++) {
         int64_t id = json_get_i64(json_array_get(queues, i), "id", 0);
         int64_t first = json_get_i64(json_array_get(queues, i), "first", 0);
-        // The topic may have been made anew since the trim was planned.
+        // Check the queue again, because the source may have recreated the topic since the trim was
+        // planned.
         const struct copy_queue *queue = copier_find(copier, json_get_text(trim, "topic"), id);
         buf_put_le32(&body, (uint32_t)id);
         buf_put_le64(&body, continues(queue) && queue->stated_first >= first ? (uint64_t)first : 0);
@@ -286,10 +293,11 @@ static void send_trim(struct call *call, struct context *context, const struct c
     buf_close(&body);
 }
 
-/* True if it need not be sent again. */
+/* Handles the response to a trim. Returns true if it need not be sent again. */
 static bool take_trim(struct call *call, struct context *context)
 {
-    // A topic that was made anew here has other ends, and a group below level 5 no lite trims.
+    // Give up on trims that cannot succeed: a recreated topic has other end offsets, and a group
+    // below feature level 5 cannot trim lite queues.
     bool done = call_ok(call) ? !call_flag(call, "more")
                               : call->status == STATUS_INVALID_ARGUMENT ||
                                     call->status == STATUS_NOT_SUPPORTED ||
@@ -302,7 +310,7 @@ static bool take_trim(struct call *call, struct context *context)
     return done;
 }
 
-/* True when none is left. */
+/* Sends the planned trims, several at a time. Returns true when all are done. */
 static bool run_trims(struct fronts *fronts, struct context *context, const struct copier *copier)
 {
     size_t count = json_array_size(fronts->trims);
@@ -354,7 +362,8 @@ enum task fronts_plan(struct fronts *fronts, struct context *context, const stru
     return TASK_WORKING;
 }
 
-/* A leader that takes over halfway finds less to delete than its predecessor did. */
+/* Records a count of deleted messages for the status. It keeps the higher count, because a leader
+ * that takes over halfway finds less to delete than its predecessor did. */
 static void note_deleted(struct context *context, const char *key, int64_t count)
 {
     if (count > json_get_i64(context->notes, key, 0)) {
@@ -386,7 +395,8 @@ static void begin_trims(struct fronts *fronts, struct context *context, struct c
 enum task fronts_trim(struct fronts *fronts, struct context *context, struct copier *copier,
                       bool paused)
 {
-    if (fronts->state < FRONTS_PLANNED) { // An earlier leader has fenced the source.
+    // There is no plan yet if an earlier leader fenced the source.
+    if (fronts->state < FRONTS_PLANNED) {
         (void)fronts_plan(fronts, context, copier);
         return TASK_WORKING;
     }

@@ -3,7 +3,8 @@
 #include "common/remoting/names.h"
 
 enum { PULLS_MAX = 16, CLOCK_MARGIN_MS = 60000, WINDOW_MAX = 4096 };
-enum { READ_PERIOD_MS = 10, RESEND_MS = 4000 /* Above Apache's usual batch interval. */ };
+/* RESEND_MS exceeds the interval at which Apache usually writes its batched markers. */
+enum { READ_PERIOD_MS = 10, RESEND_MS = 4000 };
 
 struct grown_queue {
     struct name topic;
@@ -31,7 +32,8 @@ static void keep_if_late(void *argument, const struct message *message)
     last_commits_offer(&outcomes->commits, message);
 }
 
-/* True when it has been read back to before the fence, or is gone. */
+/* Searches a queue backwards for commits. Returns true once it has reached messages from before the
+ * fence, or the queue is gone. */
 static bool read_queue(struct outcomes *outcomes, struct context *context,
                        const struct grown_queue *queue)
 {
@@ -74,7 +76,8 @@ static void add_queue(struct outcomes *outcomes, struct slice topic, int32_t id,
 static void list_queues(struct outcomes *outcomes, struct copy *copy, const json_t *attempt)
 {
     int64_t quiet_ms = json_get_i64(attempt, "storedMs", 0) - CLOCK_MARGIN_MS;
-    // Without the close, sends went on; or release 0.3 stopped the source, and noted nothing.
+    // Without "closed" in the notes, the position is of no use: sends were never stopped, or
+    // release 0.3 stopped the source and recorded nothing.
     outcomes->commits.since = json_object_get(attempt, "closed") == NULL
                                   ? INT64_MAX
                                   : json_get_i64(attempt, "position", INT64_MAX);
@@ -101,7 +104,8 @@ static bool read_queues(struct outcomes *outcomes, struct context *context)
     return !outcomes->commits.overflowed;
 }
 
-/* True when the call has ended in a way that asking again would not change. */
+/* Sends a request to the source. Returns true once it has a response that a retry would not
+ * change. */
 static bool settles(struct call *call, struct context *context, struct draft *draft)
 {
     if ((call->state == CALL_IDLE && part_rests(context, PART_CUTOVER)) ||
@@ -115,7 +119,8 @@ static bool settles(struct call *call, struct context *context, struct draft *dr
     return true;
 }
 
-/* A topic that this group rejects is a usual cause of the abort. */
+/* Adds the queues of the topics that this group rejected to the search; returns true when done.
+ * Such a topic is a common cause of the abort, and the copier does not know its queues. */
 static bool list_rejected(struct outcomes *outcomes, struct context *context)
 {
     while (outcomes->rejected.size > 0) {
@@ -218,7 +223,8 @@ static bool read_last_markers(struct outcomes *outcomes, struct context *context
     return true;
 }
 
-/* After a finding it looks again, since the marker may only have been slow. */
+/* Returns true if no commit can be repeated by a check-back. Otherwise it reports a problem and
+ * reads the markers again, since a marker may only have been slow. */
 static bool none_may_repeat(struct outcomes *outcomes, struct context *context)
 {
     for (; outcomes->judged < outcomes->commits.count; outcomes->judged++) {

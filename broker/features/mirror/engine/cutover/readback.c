@@ -15,7 +15,7 @@ void readback_close(struct readback *readback)
     *readback = (struct readback){0};
 }
 
-/* True when the response is there. */
+/* Requests the next page of MIRROR_PENDING from the peer. Returns true once it has arrived. */
 static bool ask(struct readback *readback, struct context *context, struct peer *peer,
                 const char *kind)
 {
@@ -183,7 +183,8 @@ static enum task list_source(struct readback *readback, struct context *context)
                            readback->here.delays);
 }
 
-/* For the status: what was left out for a reason. */
+/* Records, for the status, how many of the source's pending messages were deliberately not
+ * copied. */
 static void note_omissions(const struct readback *readback, struct context *context,
                            const struct apache_pending *apache)
 {

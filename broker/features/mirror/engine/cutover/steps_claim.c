@@ -1,10 +1,10 @@
 /* Keeps two mirrors from sharing a fence that names no owner: Apache's, and raftmq's below feature
- * level 4. Each creates a consumer group at the source and then lists the groups, so at least one
- * sees the other. Only one that saw no other touches the fence, and its claim stays until it has
- * restored the source.
+ * level 4. Each mirror claims the source by creating a consumer group there, and then lists the
+ * groups, so at least one sees the other. Only a mirror that saw no other claim touches the fence,
+ * and its claim stays until it has restored the source.
  *
- * The notes' "claim" is that group's name for all attempts, so that one which a replica of the
- * source brings back is no rival. */
+ * All attempts use the same group name ("claim" in the engine's notes), so an old claim that a
+ * replica of the source brings back is not taken for a rival's. */
 #include "broker/features/mirror/engine/cutover/steps.h"
 #include "common/base/random.h"
 #include "common/remoting/body_group.h"
@@ -69,7 +69,8 @@ static enum task create(struct cutover *cutover)
     return task;
 }
 
-/* Of two that see each other, the higher name gives way, and the lower waits for that. */
+/* Looks for other mirrors' claims on the source. If two mirrors see each other, the one with the
+ * higher claim name gives up, and the other waits for that. */
 static enum task list(struct cutover *cutover)
 {
     struct context *context = cutover->context;
@@ -107,7 +108,8 @@ enum task run_claim(struct cutover *cutover)
     default:
         break;
     }
-    // A mirror of release 0.3 fences without a claim.
+    // Also check that a raftmq source is not fenced, since a mirror of release 0.3 fences without a
+    // claim.
     enum task task =
         cutover->context->apache ? TASK_DONE : step_check_raftmq_fence(cutover, HELD_BY_NOBODY);
     if (task == TASK_DONE) {
@@ -125,7 +127,8 @@ enum task run_release(struct cutover *cutover)
     if (json_object_get(attempt_notes(cutover), "claiming") == NULL) {
         return step_enter(cutover, CUTOVER_WITHDRAW);
     }
-    // Once the claim is gone, a new leader must not restore the source again.
+    // First forget the source's old settings: once the claim is deleted, a new leader must not
+    // restore them again.
     if (cutover->stage == 0) {
         json_object_clear(attempt_notes(cutover));
         attempt_note(cutover, "claiming", 1);
@@ -133,8 +136,8 @@ enum task run_release(struct cutover *cutover)
     }
     draft_init(&draft, REQUEST_DELETE_SUBSCRIPTIONGROUP);
     draft_text(&draft, "groupName", json_get_text(context->notes, "claim"));
-    draft_flag(&draft, "cleanOffset", true); // Without it, the group stays at Apache 5.5.
-    // A source that rejects this has most likely rejected the claim too.
+    draft_flag(&draft, "cleanOffset", true); // Apache 5.5 keeps the group without this flag.
+    // Ignore a failure: a source that rejects the deletion has most likely rejected the claim too.
     return may_send(cutover) &&
                    step_ask_source(cutover, &draft, "release the source") != TASK_WORKING
                ? step_enter(cutover, CUTOVER_WITHDRAW)

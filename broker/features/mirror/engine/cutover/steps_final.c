@@ -1,18 +1,19 @@
-/* The two ends of a cut-over: what follows the switch, and the abort. */
+/* The two ways in which a cut-over ends: the steps after the switch, and the abort. */
 #include "broker/features/mirror/engine/cutover/steps.h"
 
 enum {
     ROUTE_POLL_MS = 50,
     ROUTE_WAIT_MS = 3000,
     RETIRE_WAIT_MS = 30000,
-    OUTCOMES_WAIT_MS = 5000, /* After so long, an abort reports why clients still wait. */
+    OUTCOMES_WAIT_MS = 5000, /* After this time, an abort reports why clients still wait. */
     GUARD_PERIOD_MS = 2000,
-    FOLLOW_OFFSETS_MS = 120000, /* Four of the clients' route polls. */
+    /* How long offsets are still copied after the switch: four of the clients' route polls. */
+    FOLLOW_OFFSETS_MS = 120000,
 };
 
 /* --- After the switch --------------------------------------------------------------------- */
 
-/* By the log's time, which a failover does not reset. */
+/* Returns the time since the switch by the log's clock, which a failover does not reset. */
 static int64_t since_switch_ms(const struct cutover *cutover)
 {
     const json_t *status = cutover->ledger->status;
@@ -37,7 +38,8 @@ void step_follow_offsets(struct cutover *cutover)
 {
     struct context *context = cutover->context;
     struct copy *copy = cutover->copy;
-    // A source that was lost may count messages that the copy lacks.
+    // Copy no offsets after a promotion, because the lost source's offsets may cover messages that
+    // the copy lacks.
     bool promoted = json_get_bool(cutover->ledger->status, "promoted", false);
     if (context->apache && !promoted && since_switch_ms(cutover) < FOLLOW_OFFSETS_MS) {
         copy->offsets.mode = OFFSETS_RAISE;
@@ -46,10 +48,12 @@ void step_follow_offsets(struct cutover *cutover)
         offsets_release(&copy->offsets);
         peer_close(&context->master);
     }
-    problem_clear(context, PART_OFFSETS); // The operator may have stopped the source.
+    // Errors are not reported, since the operator may have stopped the source.
+    problem_clear(context, PART_OFFSETS);
 }
 
-/* If the source left first, the route would have no master, and producers would move their keys. */
+/* Waits until the nameservers route clients to this group. If the source retired first, the route
+ * would have no master, and producers would move their ordering keys to other queues. */
 enum task run_route(struct cutover *cutover)
 {
     bool late = since_switch_ms(cutover) >= ROUTE_WAIT_MS;
@@ -62,7 +66,8 @@ enum task run_route(struct cutover *cutover)
     return step_enter(cutover, CUTOVER_RETIRE);
 }
 
-/* Long after the switch, the source's address may lead to a new mirror, as on the way back. */
+/* Retires a raftmq source that could not be reached at the switch. It first checks that the address
+ * does not lead to a newer mirror by now, as in a migration back. */
 static enum task retire_returned(struct cutover *cutover)
 {
     struct source_fence fence = {0};
@@ -73,11 +78,12 @@ static enum task retire_returned(struct cutover *cutover)
                    : step_advance_by(cutover, task);
     }
     enum task task = step_fence_raftmq(cutover, "replaced");
-    cutover->stage = cutover->call.state != CALL_IDLE; // Each try looks again.
+    // Each retry begins by checking the source again.
+    cutover->stage = cutover->call.state != CALL_IDLE;
     return task;
 }
 
-/* TASK_DONE once the source has been told. */
+/* Tells the source that it has been replaced. Returns TASK_DONE once that has succeeded. */
 static enum task retire_source(struct cutover *cutover, bool patient)
 {
     struct context *context = cutover->context;
@@ -112,7 +118,8 @@ enum task run_retire(struct cutover *cutover)
     if (cutover->stage == 0 && !late) {
         return step_advance_by(cutover, retire_source(cutover, true));
     }
-    // The routes of a raftmq source may be left on purpose; route_watch.h reports on them.
+    // Wait for the route only with an Apache source. A raftmq source's routes may be left on
+    // purpose, and route_watch.h reports on them.
     if (cutover->stage == 1 && cutover->context->apache && !late) {
         return step_advance(cutover, has_route(cutover));
     }
@@ -124,7 +131,8 @@ enum task run_retire(struct cutover *cutover)
     return step_enter(cutover, CUTOVER_FOLLOW);
 }
 
-/* An election or a restart gives an Apache replica id 0 again, and with it the route. */
+/* Keeps the source retired while this group serves. An election or a restart gives an Apache
+ * replica broker id 0 again, and with it the route. */
 enum task run_follow(struct cutover *cutover)
 {
     struct context *context = cutover->context;
@@ -136,8 +144,9 @@ enum task run_follow(struct cutover *cutover)
     if (!needed) {
         peer_close(&context->master);
     }
-    source_step(&cutover->copy->source, context); // For brokers that are added there.
-    problem_clear(context, PART_SOURCE);          // The operator may have stopped its nameservers.
+    // Notices brokers that are added to the source's cluster.
+    source_step(&cutover->copy->source, context);
+    problem_clear(context, PART_SOURCE); // The operator may have stopped the source's nameservers.
     return TASK_WORKING;
 }
 
@@ -145,15 +154,17 @@ enum task run_follow(struct cutover *cutover)
 
 enum task run_give_up(struct cutover *cutover)
 {
-    step_reach(cutover, MIRROR_ABORTING); // follow_phase() goes on.
+    step_reach(cutover, MIRROR_ABORTING); // follow_phase() enters the next state.
     return TASK_WORKING;
 }
 
-/* A source that rejects the request may have rejected the fence too. */
+/* Lifts this attempt's fence from a raftmq source. If the source rejects that, it may have rejected
+ * the fence too, so this fails only if the fence is still there. */
 static enum task unfence_raftmq(struct cutover *cutover)
 {
     struct source_fence fence = {0};
-    // A source below feature level 4 would undo even the fence of a mirror that serves.
+    // First check whose fence it is: a source below feature level 4 would lift even the fence of
+    // another mirror that already serves.
     if (cutover->stage == 0) {
         enum task task = step_read_raftmq_fence(cutover, &fence);
         return fence.holder == HELD_BY_SUCCESSOR || fence.holder == HELD_BY_RIVAL
@@ -176,7 +187,8 @@ static enum task unfence_raftmq(struct cutover *cutover)
 
 enum { RESTORE_BEGIN, RESTORE_FIND, RESTORE_REOPEN, RESTORE_MARK, RESTORE_ALL, RESTORE_NOTE };
 
-/* One stage of saving the outcomes of outcomes.h; true when it is done. */
+/* Runs the current stage of marking the source's last commits as resolved (outcomes.h). Returns
+ * true when the stage is done. */
 static bool save_outcomes(struct cutover *cutover)
 {
     struct context *context = cutover->context;
@@ -192,8 +204,9 @@ static bool save_outcomes(struct cutover *cutover)
     }
 }
 
-/* For a stage that is overdue. Waiting helps only while the master's check-backs are held: an
- * operator may have lifted the fence, or a replica that missed it may have been elected. */
+/* Whether to stop waiting for an overdue stage of the abort. Waiting helps only while the master's
+ * check-backs are paused, but an operator may have lifted the fence, or a replica that missed the
+ * fence may have been elected. */
 static bool is_too_late(struct cutover *cutover)
 {
     struct context *context = cutover->context;
@@ -215,7 +228,8 @@ static bool is_too_late(struct cutover *cutover)
         problem_set(context, PART_VERIFY,
                     "the source stays fenced until its last commits are confirmed, or it might "
                     "deliver them twice; `raftmq migrate unfence` works without this group");
-        cutover->stage -= cutover->stage == RESTORE_MARK; // It may have rejected its old role.
+        // Go back to restoring the source's role, in case it rejected that.
+        cutover->stage -= cutover->stage == RESTORE_MARK;
     }
     return late;
 }
@@ -235,7 +249,8 @@ static enum task restore_apache(struct cutover *cutover)
     if (cutover->stage == RESTORE_ALL) {
         return step_advance_by(cutover, fence_step(&cutover->fence, context, GOAL_RESTORE, true));
     }
-    // A note that stays does no harm: it is read only for a source that is fenced.
+    // Ignore a failure to delete the nameservers' note of the old settings, which is read only
+    // while the source is fenced.
     return json_object_get(attempt_notes(cutover), "members") != NULL &&
                    fence_note_step(&cutover->note, context, &cutover->copy->source, NOTE_DELETED) ==
                        TASK_WORKING
@@ -247,7 +262,8 @@ enum task run_restore(struct cutover *cutover)
 {
     struct context *context = cutover->context;
     enum task task = TASK_DONE;
-    // A change that was under way at the abort must arrive first.
+    // Wait briefly, so that a change to the source that was in flight at the abort arrives before
+    // it is undone.
     if (attempt_notes(cutover) != NULL &&
         (context->now_ms < cutover->entered_ms + RETRY_MS ||
          (part_rests(context, PART_CUTOVER) && !cutover->fence.running))) {

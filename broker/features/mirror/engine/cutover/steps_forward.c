@@ -1,16 +1,20 @@
-/* From the wish to the switch. */
+/* The steps of a mirror's cut-over, from the operator's command to the switch. */
 #include "broker/features/mirror/engine/cutover/steps.h"
 
 enum {
     QUICK_ROUND_MS = 1500,
-    ROUNDS_BEFORE_ANY = 4, /* After so many, a round is as quick as it gets. */
+    ROUNDS_BEFORE_ANY = 4, /* After this many catch-up rounds, more will not get any quicker. */
     HELD_ROUND_PERIOD_MS = 2500,
     TIMERS_SETTLE_MS = 300,
-    REVIVE_SETTLE_MS = 5000, /* A pass of the revive service lasts up to 4 s. */
-    STILL_MS = 100,          /* For writes that had passed the broker's checks. */
+    /* One pass of Apache's revive service, which retries unacknowledged pops, lasts up to 4 s. */
+    REVIVE_SETTLE_MS = 5000,
+    /* How long to wait for writes that the source accepted just before it was fenced. */
+    STILL_MS = 100,
     BATCH_SETTLE_MS = 500,
-    DECISIONS_MS = 200,      /* For the transactions of the last sends. */
-    METADATA_ROUNDS_MAX = 3, /* One finds a difference, and the next reads its repair back. */
+    /* How long producers get to commit or roll back after the source stops taking sends. */
+    DECISIONS_MS = 200,
+    /* One round finds a difference in the metadata, and the next reads its repair back. */
+    METADATA_ROUNDS_MAX = 3,
     UNDISPATCHED_MAX = 100,
     DRAINS_MAX = 3,
     NOTE_TRIES_MAX = 2,
@@ -24,8 +28,8 @@ static enum task check_fence(struct cutover *cutover)
                : step_check_raftmq_fence(cutover, HELD_BY_US);
 }
 
-/* Reads the end of Apache's commit log; -1 while not all of it is in the queues. The broker walks
- * its whole timer wheel for this request, so it is sent rarely. */
+/* Reads the end of Apache's commit log into *out, or -1 if some of the log is not indexed in the
+ * queues yet. The broker walks its whole timer wheel for this request, so it is sent rarely. */
 static enum task read_position(struct cutover *cutover, int64_t *out)
 {
     struct draft draft;
@@ -61,7 +65,9 @@ static enum task carry_pending(struct cutover *cutover, bool still)
     }
     cutover->standby.with_pops = still;
     enum task task = step_await(cutover, &cutover->standby.rounds);
-    if (task == TASK_DONE && still && cutover->standby.kept) { // They would be delivered twice.
+    // Fail if messages that have ended at the source were kept here, since they would be delivered
+    // twice.
+    if (task == TASK_DONE && still && cutover->standby.kept) {
         return task_fail(cutover->context, "a queue has not been copied to its end, so its half "
                                            "messages and delays cannot be settled");
     }
@@ -107,7 +113,8 @@ enum task run_inspect(struct cutover *cutover)
         return step_advance_by(cutover, copy_metadata(cutover));
     }
     if (cutover->stage == 1) {
-        // A consumer group that was deleted here has lost its offsets, which Apache keeps.
+        // Send all offsets again: a consumer group that was deleted here has lost its offsets,
+        // while Apache keeps them.
         if (cutover->ticket == 0) {
             offsets_resend(&cutover->copy->offsets);
         }
@@ -135,7 +142,8 @@ enum task run_clear(struct cutover *cutover)
     if (step_withdraw(cutover, cutover->context->apache) != TASK_DONE) {
         return TASK_WORKING;
     }
-    standby_close(&cutover->standby); // Its next round offers all that waits again.
+    // This reset makes the next round copy all of a raftmq source's pending messages again.
+    standby_close(&cutover->standby);
     return step_enter(cutover, cutover->context->phase != MIRROR_FENCING ? CUTOVER_PROVE
                                : attempt_has_fenced(cutover)             ? CUTOVER_STOP
                                                                          : CUTOVER_CATCH_UP);
@@ -153,7 +161,7 @@ enum task run_catch_up(struct cutover *cutover)
         cutover->round_store_ms = copier_reach(&cutover->copy->copier, context).time_ms;
         return step_advance(cutover, true);
     }
-    // What was compared holds only while this master runs.
+    // Fail if the master has changed, because the comparisons so far hold only for the old master.
     if (context->apache && !host_equals(cutover->inspected, context->master.host)) {
         return task_fail(context, "the source has changed its master");
     }
@@ -199,7 +207,8 @@ enum task run_scan(struct cutover *cutover)
                                        ? CUTOVER_SURVEY
                                        : CUTOVER_HOLD);
     }
-    // The source's timers wait from the hold on, so there is no going back to slow rounds.
+    // Repeat until a round is quick and the source's background work has paused. Once its timers
+    // are paused, a slow round is no reason to repeat.
     if ((!quick && cutover->held_until_ms == 0) || context->now_ms < cutover->held_until_ms) {
         return step_enter(cutover, CUTOVER_CATCH_UP);
     }
@@ -223,7 +232,8 @@ static uint64_t longer(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* Only before the stop: an abort looks for commits from there on. */
+/* Records how far the source's commit log has come; an abort searches for commits from there on.
+ * Call it only before the source is stopped. */
 static void note_reach(struct cutover *cutover)
 {
     const struct source_reach reach = copier_reach(&cutover->copy->copier, cutover->context);
@@ -241,7 +251,8 @@ enum task run_hold(struct cutover *cutover)
     if (cutover->stage == 0) {
         enum task task =
             fence_note_step(&cutover->note, context, &cutover->copy->source, NOTE_FENCING);
-        if (task == TASK_FAILED) { // `migrate unfence` then falls back on Apache's defaults.
+        // Go on without the note; `migrate unfence` then restores Apache's defaults.
+        if (task == TASK_FAILED) {
             log_warn(context->ports->log, "the fence will have no note", "group=%s; %s",
                      context->group->name.text, context->failure);
         } else if (task == TASK_DONE) {
@@ -252,7 +263,8 @@ enum task run_hold(struct cutover *cutover)
     enum task task = fence_step(&cutover->fence, context, GOAL_HOLD, true);
     if (task == TASK_DONE) {
         attempt_note(cutover, "held", 1);
-        // The thread that writes outcomes sleeps out its old interval.
+        // Also wait out the old batch interval, for which Apache's thread that writes transaction
+        // outcomes may still sleep.
         uint64_t batch_ms = fence_batch_ms(context);
         cutover->held_until_ms =
             context->now_ms +
@@ -275,7 +287,8 @@ enum task run_stop(struct cutover *cutover)
         cutover->wait_until_ms = context->now_ms + DECISIONS_MS;
         return step_advance_by(cutover, fence_step(&cutover->fence, context, GOAL_CLOSE, true));
     }
-    // Release 0.3 noted no position, and may have stopped the source already.
+    // Record the source's position once sends are rejected. An attempt that release 0.3 began has
+    // no position and gets none, since it may have stopped the source already.
     if (context->apache && json_object_get(attempt_notes(cutover), "position") != NULL &&
         json_object_get(attempt_notes(cutover), "closed") == NULL) {
         note_reach(cutover);
@@ -291,7 +304,8 @@ enum task run_stop(struct cutover *cutover)
                             CUTOVER_PROVE);
 }
 
-/* The first half of the proof; run_confirm() must find the same. */
+/* Checks that the source is fenced, and reads the end of Apache's commit log. run_confirm() must
+ * later find both unchanged. */
 enum task run_prove(struct cutover *cutover)
 {
     struct context *context = cutover->context;
@@ -337,8 +351,8 @@ enum task run_carry(struct cutover *cutover)
     case 0:
         return step_advance_by(cutover, carry_pending(cutover, true));
     case 1:
-        // Only now, or a promotion in between would skip what is unacknowledged. A round for Apache
-        // has begun with the offsets.
+        // Copy exact offsets only after the pops, or a promotion in between would skip
+        // unacknowledged messages. For Apache, the previous stage has already read the offsets.
         offsets->mode = OFFSETS_EXACT;
         return step_advance_by(cutover,
                                context->apache ? TASK_DONE : step_await(cutover, &offsets->rounds));
@@ -355,7 +369,8 @@ enum task run_verify(struct cutover *cutover)
     struct context *context = cutover->context;
     struct copy *copy = cutover->copy;
     if (cutover->stage == 0) {
-        // raftmq has no one position that shows a change, so its queues are asked again.
+        // Read the ends of a raftmq source's queues again, because it has no single position that
+        // would reveal a late write.
         return step_advance_by(
             cutover, context->apache ? TASK_DONE : step_await(cutover, &copy->copier.sweeps));
     }
@@ -365,7 +380,8 @@ enum task run_verify(struct cutover *cutover)
     if (cutover->stage == 2) {
         return step_advance_by(cutover, check_offsets(cutover));
     }
-    // A fenced Apache broker still takes consumers' offsets.
+    // Stop copying offsets while they are read back, because a fenced Apache broker still accepts
+    // offset commits.
     copy->offsets.held = true;
     enum task task = copy->offsets.state != OFFSETS_IDLE
                          ? TASK_WORKING
@@ -374,7 +390,7 @@ enum task run_verify(struct cutover *cutover)
     return step_enter_after(cutover, task, CUTOVER_CONFIRM);
 }
 
-/* TASK_DONE if the source's commit log ends where it did. */
+/* Returns TASK_DONE if the source's commit log still ends where run_prove() found it. */
 static enum task confirm_position(struct cutover *cutover)
 {
     int64_t position;
@@ -382,15 +398,16 @@ static enum task confirm_position(struct cutover *cutover)
     if (task != TASK_DONE || position == cutover->position) {
         return task;
     }
-    // A write that had passed the broker's checks before the fence.
+    // The source stored a write that it had accepted before the fence, so repeat the last round.
     return ++cutover->drains < DRAINS_MAX
                ? step_enter(cutover, CUTOVER_PROVE)
                : task_fail(cutover->context,
                            "the source goes on storing messages despite the fence");
 }
 
-/* `migrate unfence` reads the note after it has restored the source, and this looks at the source
- * after it has written the note. So one of the two sees the other. */
+/* Marks the note at the source's nameservers as "switching". The engine checks the fence after
+ * writing this mark, and `migrate unfence` reads the mark after lifting the fence, so at least one
+ * of the two sees the other. */
 static enum task announce_switch(struct cutover *cutover)
 {
     enum task task =
@@ -398,8 +415,9 @@ static enum task announce_switch(struct cutover *cutover)
     return task == TASK_FAILED && ++cutover->tries < NOTE_TRIES_MAX ? TASK_WORKING : task;
 }
 
-/* It comes last, so that a cut-over that fails a check has deleted nothing. Apache's retention is
- * not repeated: a migration may be meant to keep more. */
+/* Deletes what a raftmq source has deleted. This comes last, so that a cut-over that fails a check
+ * has deleted nothing. Apache's retention is not repeated: a migration may be meant to keep
+ * more. */
 static enum task repeat_deletions(struct cutover *cutover)
 {
     return fronts_trim(&cutover->fronts, cutover->context, &cutover->copy->copier,
@@ -429,6 +447,6 @@ enum task run_confirm(struct cutover *cutover)
 
 enum task run_switch_over(struct cutover *cutover)
 {
-    step_reach(cutover, MIRROR_SWITCHING); // follow_phase() goes on.
+    step_reach(cutover, MIRROR_SWITCHING); // follow_phase() enters the next state.
     return TASK_WORKING;
 }

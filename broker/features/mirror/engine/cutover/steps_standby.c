@@ -1,17 +1,22 @@
-/* From the wish to the takeover, for a standby that follows the log (docs/decisions/0099). */
+/* The steps of a standby's cut-over or promotion, from the operator's command until its members
+ * take over their copies of the source's log (docs/decisions/0099). */
 #include "broker/features/mirror/engine/cutover/steps.h"
 #include "common/base/lineage.h"
 
 #include <inttypes.h>
 
 enum {
-    MEMBER_WAIT_MS = 3000, /* For members that no majority needs; one that misses it resyncs. */
-    PAUSE_MAX_MS = 30000,  /* A cut-over gives up if the copies do not get level. */
-    SEED_WAIT_MS = 30000,  /* Without progress. */
+    /* How long to wait for members beyond a majority. A member that misses the takeover resyncs. */
+    MEMBER_WAIT_MS = 3000,
+    /* A cut-over aborts if the members' copies have not caught up after this time. */
+    PAUSE_MAX_MS = 30000,
+    /* A cut-over aborts if no majority has a copy, and copying makes no progress for this time. */
+    SEED_WAIT_MS = 30000,
     REPEAT_MS = 50,
 };
 
-/* TASK_DONE once a read that began after the first call has brought a copy to the source's end. */
+/* Returns TASK_DONE once a read that began after the first call has brought some member's copy to
+ * the end of the source's log. */
 static enum task catch_up(struct cutover *cutover)
 {
     struct context *context = cutover->context;
@@ -108,7 +113,8 @@ static void decide(struct cutover *cutover, const struct log_head *head)
                                   json_object_get(own->roster, "groups"), "members", voters));
 }
 
-/* As a mirror that has copied nothing, it serves an empty group. */
+/* Promotes a standby whose voters have copied nothing. Like a mirror in that position, it then
+ * serves an empty broker group. */
 static enum task serve_empty(struct cutover *cutover)
 {
     size_t empty = 0;
@@ -150,7 +156,8 @@ static enum task level_members(struct cutover *cutover)
     return best == NULL && cutover->promoting && impatient ? serve_empty(cutover) : TASK_WORKING;
 }
 
-/* Nobody serves meanwhile. */
+/* Copies the fenced source's last entries. It has a time limit, because neither side serves clients
+ * meanwhile. */
 static enum task drain(struct cutover *cutover)
 {
     struct context *context = cutover->context;
@@ -184,14 +191,16 @@ enum task run_settle(struct cutover *cutover)
         return step_advance(cutover, true);
     case SETTLE_LEVEL:
         return step_advance_by(cutover, level_members(cutover));
-    case SETTLE_NOTE: // Apart from the phase, so that a successor sees what may become final.
+    case SETTLE_NOTE:
+        // Log the decision before the phase that makes it final, so that a new leader sees any
+        // decision that may become final.
         problem_clear(context, PART_CUTOVER);
         return step_advance(cutover, notes_are_written(context));
     case SETTLE_CONFIRM:
         return step_advance_by(
             cutover, cutover->promoting ? TASK_DONE : step_check_raftmq_fence(cutover, HELD_BY_US));
     default:
-        step_reach(cutover, MIRROR_TAKING_OVER); // follow_phase() goes on.
+        step_reach(cutover, MIRROR_TAKING_OVER); // follow_phase() enters the next state.
         return TASK_WORKING;
     }
 }
@@ -214,7 +223,8 @@ static void tell(struct cutover *cutover, struct pump *pump, enum standby_action
         !pump_errand(pump, action, &copy, &text)) {
         return;
     }
-    // A member may not have applied the phase yet, or have switched already.
+    // STATUS_MIRROR_PHASE is no problem: the member may not have applied the phase yet, or may have
+    // switched already.
     if (!call_ok(&pump->errand) && pump->errand.status != STATUS_MIRROR_PHASE &&
         action == STANDBY_PREPARE) {
         snprintf(what, sizeof what, "prepare the copy on node %" PRIu64, pump->id);
@@ -229,8 +239,9 @@ static void tell(struct cutover *cutover, struct pump *pump, enum standby_action
     context->again = true;
 }
 
-/* The group has no leader once a majority has switched, and so each of those must be able to finish
- * without one. The first to switch supersedes the others. */
+/* Has the voters prepare their copies, and tells them to switch only once a majority is prepared.
+ * The old group loses its leader as its members switch, so they must be able to finish without one.
+ * The first member to switch supersedes the others. */
 enum task run_take_over(struct cutover *cutover)
 {
     struct context *context = cutover->context;

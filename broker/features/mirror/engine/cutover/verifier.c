@@ -45,7 +45,7 @@ static bool take_page(const struct call *call, struct copier *copier)
     return valid;
 }
 
-/* True after the last page. */
+/* Reads the next page of the local queues' bounds. Returns true after the last page. */
 static bool list_queues(struct verifier *verifier, struct context *context, struct copier *copier)
 {
     static const char what[] = "list the copied queues";
@@ -135,8 +135,9 @@ static void note_missing(void *argument, const struct message *message)
     ((struct check *)argument)->missing_ms = i64_max(message->store_time_ms, 0);
 }
 
-/* Retention by age is the operator's choice. So is a standby's by size, which follows its source's.
- * Neither excuses a message that a consumer group has yet to read. */
+/* Fails if the local queue has lost messages that the source still has, unless retention was meant
+ * to delete them: by age or, for a raftmq source, because all consumer groups have read them. A
+ * message that a consumer group has yet to read must never be missing. */
 static enum task check_missing(struct context *context, struct copy *copy, struct check *check,
                                struct copy_queue *queue)
 {
@@ -172,7 +173,7 @@ static enum task check_missing(struct context *context, struct copy *copy, struc
 
 /* --- One queue ---------------------------------------------------------------------------- */
 
-/* False until the comparison is open. */
+/* Finds the first offset to compare, and opens the comparison. Returns false until it is open. */
 static bool place(struct verifier *verifier, struct context *context, struct copy *copy,
                   struct check *check, struct copy_queue *queue)
 {
@@ -190,7 +191,7 @@ static bool place(struct verifier *verifier, struct context *context, struct cop
     return true;
 }
 
-/* TASK_DONE: the queue is equal up to sum.next. */
+/* Verifies one queue. Returns TASK_DONE if it equals the source's up to sum.next. */
 static enum task step_check(struct verifier *verifier, struct context *context, struct copy *copy,
                             struct check *check, struct copy_queue *queue)
 {
@@ -221,14 +222,16 @@ static enum task step_check(struct verifier *verifier, struct context *context, 
     queue->verified_since = queue->sum.since;
     queue->verified_end = comparison->to;
     verifier->messages += (uint64_t)(comparison->to - comparison->from);
-    if (comparison->own_moved) { // The next pass judges what this one has stepped over.
+    // Local retention made the comparison skip messages; the next pass decides whether they may be
+    // missing.
+    if (comparison->own_moved) {
         queue->own_first = comparison->from;
         verifier->overtaken = true;
     }
     return TASK_DONE;
 }
 
-/* TASK_DONE: no queue is left for it. */
+/* Verifies one due queue after another in this slot. Returns TASK_DONE when none is left. */
 static enum task run_check(struct verifier *verifier, struct context *context, struct copy *copy,
                            struct check *check)
 {
@@ -236,7 +239,7 @@ static enum task run_check(struct verifier *verifier, struct context *context, s
         check->state = check->state == CHECK_IDLE ? CHECK_MISSING : check->state;
         struct copy_queue *queue =
             copier_find(&copy->copier, name_slice(&check->entry.topic), check->entry.queue_id);
-        // A queue that was deleted, or deleted and made anew, has nothing to compare.
+        // A queue that was deleted, or deleted and recreated, has nothing to compare.
         enum task task = queue == NULL || queue->sum.next == 0
                              ? TASK_DONE
                              : step_check(verifier, context, copy, check, queue);
@@ -244,7 +247,7 @@ static enum task run_check(struct verifier *verifier, struct context *context, s
             return task;
         }
         end_check(check);
-        context->again = true; // Another may wait for room in the flow.
+        context->again = true; // Another check may be waiting for the pull slots just freed.
     }
     return TASK_DONE;
 }

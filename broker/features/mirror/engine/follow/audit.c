@@ -5,8 +5,8 @@
 
 enum {
     HASH_TIMEOUT_MS = 10 * 60 * 1000,
-    MEMBER_WAIT_MS = 4 * RETRY_MS, /* For members that no majority needs. */
-    REACH_WAIT_MS = 30000,         /* Without progress. */
+    MEMBER_WAIT_MS = 4 * RETRY_MS, /* How long to wait for members beyond a majority. */
+    REACH_WAIT_MS = 30000, /* A comparison fails if the copies make no progress for this time. */
     RETRY_PERIOD_MS = 30000,
     INSPECTION_PERIOD_MS = 30000,
     HASH_DIGITS = 16,
@@ -97,7 +97,7 @@ static void reach(struct audit *audit, struct follower_engine *follower, struct 
     const struct pump *best = follower_best(follower);
     uint64_t moved_ms =
         follower->progress_ms > audit->since_ms ? follower->progress_ms : audit->since_ms;
-    // A member that is being seeded is compared the next time.
+    // Do not wait long for a member that is still getting its first copy; it is compared next time.
     bool impatient = context->now_ms >= audit->since_ms + MEMBER_WAIT_MS;
     if (follower_agrees(follower, is_at, &follower->last, impatient)) {
         audit->state = AUDIT_COMPARING;
@@ -147,7 +147,8 @@ static void compare(struct audit *audit, struct follower_engine *follower, struc
         }
     }
     bool agreed = equal > follower_voters(follower) / 2;
-    // A silent member looks like one that is still hashing, so it gets twice the others' time.
+    // The remaining members get twice the majority's time, because a silent member looks like one
+    // that is still hashing.
     if (agreed && audit->until_ms == 0) {
         audit->until_ms = context->now_ms + (context->now_ms - audit->since_ms) + MEMBER_WAIT_MS;
     }
@@ -189,7 +190,7 @@ static void inspect(struct audit *audit, struct follower_engine *follower, struc
     struct pump *pump = audit->inspected;
     struct copy_state copy;
     struct slice text;
-    if (pump->id != audit->inspected_id) { // It has left the group.
+    if (pump->id != audit->inspected_id) { // The inspected member has left the group.
         audit_cancel(audit, follower);
         return;
     }

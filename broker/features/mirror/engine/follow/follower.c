@@ -51,7 +51,8 @@ static struct pump *pump_of(struct follower_engine *follower, uint64_t id)
     return NULL;
 }
 
-/* The addresses are the group's present ones, and the voters those of a decision. */
+/* Updates the list of members. Addresses come from the group's current membership. So do the
+ * voters, unless a takeover decision has fixed them. */
 static void follow_roster(struct follower_engine *follower, struct context *context)
 {
     const json_t *members = json_object_get(follower->pumps[0].roster, "members");
@@ -103,7 +104,8 @@ bool follower_agrees(struct follower_engine *follower, pump_test *test, const vo
     return passed > follower_voters(follower) / 2 && (impatient || !awaited);
 }
 
-/* All copies grow through the best one, so members that reject changes take turns. */
+/* Whether `pump` should read the source rather than `than`: the longer copy wins. Among equal
+ * copies, members whose writes fail take turns, because all copies grow through the chosen one. */
 static bool is_better(const struct pump *pump, const struct pump *than)
 {
     return pump->copy.head.index != than->copy.head.index
@@ -142,7 +144,8 @@ const struct copy_state *follower_safe(struct follower_engine *follower)
     return safe;
 }
 
-/* While entries flow, some are always on their way, and the source still has them. */
+/* While entries are flowing, a copy may trail by TRAIL_MS, because some entries are always in
+ * flight and the source still has them. */
 bool follower_keeps_up(struct follower_engine *follower, const struct pump *pump, uint64_t now_ms)
 {
     const struct pump *best = follower_best(follower);
@@ -174,7 +177,8 @@ static bool any(const struct pump *pump, const void *argument)
     return true;
 }
 
-/* A member that has not responded yet may hold the only copy of a source that is gone. */
+/* Picks the member that reads the source. If none has a copy, it waits until all have responded or
+ * failed, because one of them may hold the only copy of a source that is gone. */
 static struct pump *choose_reader(struct follower_engine *follower, struct pump *best)
 {
     if (best != NULL) {
@@ -260,7 +264,8 @@ void follower_step(struct follower_engine *follower, struct context *context, in
             pump_leave_source(pump, context);
         }
         if (!notes_are_written(context)) {
-            feed.peer = NULL; // A decision may be on its way into the log, or out of it.
+            // Copy nothing while a takeover decision may be being logged or removed.
+            feed.peer = NULL;
         } else if (pump == reader) {
             feed = (struct feed){&context->master_bulk, &follower->upstream, follower->last,
                                  context->unthrottled ? 0 : rate, true};

@@ -6,8 +6,9 @@ enum {
     STATE_PERIOD_MS = 1000,
     IDLE_POLL_MS = 100,
     PIECE_MIN = LIMITS_PICK(64, 4) * 1024,
-    PIECES_A_SECOND = 4, /* Under a throttle. */
-    /* A hash reads the whole store, and the end of a seed replays the log. */
+    /* With a rate limit, each read asks for this fraction of a second's bytes. */
+    PIECES_A_SECOND = 4,
+    /* The timeout of STANDBY_HASH, which reads the whole store. */
     LONG_CALL_MS = 10 * 60 * 1000,
 };
 
@@ -40,7 +41,8 @@ static void send(struct call *call, struct peer *peer, int32_t code,
     buf_close(&body);
 }
 
-/* A response that cannot be decoded makes the call a failed one. */
+/* Decodes the struct at the start of a response, and sets *rest to the bytes after it. If it cannot
+ * be decoded, the call counts as failed. */
 static bool take_words(struct call *call, void *words, size_t size, struct slice *rest)
 {
     *rest = call_body(call);
@@ -79,7 +81,8 @@ static void fail(struct pump *pump, struct context *context, const char *what)
              call_why(&pump->call, why));
     pump->retry_ms = context->now_ms + RETRY_MS;
     pump->image = pump->offset = 0;
-    pump->asked_ms = 0; // A change may still arrive, until a new session begins.
+    // Begin a new session, so that the member rejects the failed write if it arrives late.
+    pump->asked_ms = 0;
     rest(pump, context);
 }
 
@@ -87,7 +90,7 @@ static void fail(struct pump *pump, struct context *context, const char *what)
 
 static void put(struct pump *pump, struct standby_call call, struct slice bytes)
 {
-    struct call read = pump->call; // The bytes are its response's.
+    struct call read = pump->call; // Keep the read's response alive; `bytes` points into it.
     pump->call = (struct call){0};
     call.session = pump->copy.session;
     pump->state = PUMP_PUTTING;
@@ -105,7 +108,8 @@ static void take_state(struct pump *pump, struct context *context)
         pump->rejected_ms = taken ? 0 : context->now_ms;
     }
     if (!taken) {
-        // A full disk rejects the change, and its copy still counts.
+        // A failed write, as on a full disk, leaves the member's copy known; only a failed state
+        // request does not.
         pump->sight = asked && !pump->outdated ? SIGHT_FAILED : pump->sight;
         fail(pump, context, asked ? "read the copy on" : "extend the copy on");
         return;
@@ -157,7 +161,9 @@ static void take_image(struct pump *pump, struct context *context)
         .action = STANDBY_LOAD, .offset = pump->offset, .ends = piece.ends};
     pump->image = piece.ends ? 0 : piece.image;
     pump->offset = piece.ends ? 0 : pump->offset + bytes.size;
-    pump->log_level = false; // The log goes on meanwhile, or retention would overtake it.
+    // Read the log again between pieces of the image, or the source's retention could overtake the
+    // copy.
+    pump->log_level = false;
     charge(pump, context, bytes.size, false);
     put(pump, load, bytes);
 }

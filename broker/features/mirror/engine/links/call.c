@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 struct call_ticket {
-    struct call *call; /* NULL: dropped, and `side` may be gone. */
+    struct call *call; /* NULL once the call was reset; `side` may then have been freed. */
     struct side *side;
 };
 
@@ -125,7 +125,7 @@ struct slice call_body(const struct call *call)
 bool call_number(const struct call *call, const char *name, int64_t *out)
 {
     int64_t value;
-    // Half the range, so that sums of two cannot overflow.
+    // Accept only half the range, so that the sum of two values cannot overflow.
     if (call->response == NULL || !decimal_parse(field_text(call->response, name), &value) ||
         value < 0 || value > INT64_MAX / 2) {
         return false;

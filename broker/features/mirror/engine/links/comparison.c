@@ -56,7 +56,8 @@ bool comparison_step(struct comparison *comparison, struct context *context, enu
             return theirs == TASK_FAILED || ours == TASK_FAILED ||
                    (theirs == TASK_DONE && ours == TASK_DONE);
         }
-        // Retention has come closer: begin anew, above it.
+        // Retention has deleted the start of the range on one side, so restart at that side's first
+        // offset.
         comparison->own_moved |= own->scan.moved;
         begin_at(comparison, (own->scan.moved ? own : source)->scan.reader.first);
     }

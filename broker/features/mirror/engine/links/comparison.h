@@ -1,4 +1,4 @@
-/* Pulls a range of one queue from the source and from the own group, as a client would, and
+/* Pulls a range of one queue from the source and from the local group, as a client would, and
  * compares the messages. Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_LINKS_COMPARISON_H
 #define BROKER_FEATURES_MIRROR_ENGINE_LINKS_COMPARISON_H
@@ -10,14 +10,16 @@ struct comparison_side {
     uint64_t sum;
 };
 
-/* Zeroed, it is closed. It must not move while it is open. */
+/* A zeroed comparison is closed. It must not move in memory while it is open. */
 struct comparison {
     bool open;
-    bool equal;     /* The result, */
-    bool own_moved; /* and whether the own group lacked the range's beginning. */
-    int64_t from;   /* What is compared is [from, to). */
+    bool equal;     /* The result: both sides have the same messages. */
+    bool own_moved; /* The local group lacked the beginning of the range. */
+    int64_t from;   /* The offsets [from, to) are compared. */
     int64_t to;
-    int64_t gone; /* As of struct reader, at the source. The owner may raise it after opening. */
+    /* The source's messages below this offset have expired. The caller may raise it after
+     * opening. */
+    int64_t gone;
     /* private from here */
     int64_t end;
     int64_t count_max;
@@ -25,7 +27,7 @@ struct comparison {
     struct comparison_side own;
 };
 
-/* The flows of the two sides; borrowed while a comparison is open. */
+/* The limits on concurrent pulls for the two sides; borrowed while a comparison is open. */
 struct comparison_flows {
     struct flow *source;
     struct flow *own;
@@ -36,7 +38,8 @@ void comparison_open(struct comparison *comparison, struct context *context,
                      struct comparison_flows flows, struct slice topic, int32_t queue_id,
                      int64_t from, int64_t end, int64_t count_max);
 void comparison_close(struct comparison *comparison);
-/* True when the result is known. A queue that has become shorter is not equal. */
+/* Returns true once comparison->equal is known. A queue that has become shorter counts as
+ * different. */
 bool comparison_step(struct comparison *comparison, struct context *context, enum copy_part part);
 
 #endif

@@ -72,7 +72,8 @@ static void take_write(struct ledger *ledger, struct context *context)
     context->notes_written = ledger->sent_version;
     ledger->revision = json_get_i64(status, "notesRevision", 0);
     take_phase(ledger, context, status);
-    json_object_del(status, "source"); // It lacks the secret.
+    // Keep the known "source", because this response omits its secret key.
+    json_object_del(status, "source");
     json_object_update(ledger->status, status);
     json_decref(status);
 }

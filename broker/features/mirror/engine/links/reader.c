@@ -7,13 +7,14 @@
 
 enum {
     WINDOW = 16,
-    STRIDE_FIRST = 32, /* Apache's default for what is in memory. */
+    /* Messages per pull at first: Apache's default limit for messages in memory. */
+    STRIDE_FIRST = 32,
     STRIDE_MAX = 512,
     FULL_PULLS_TO_GROW = 64,
     SHRINKINGS_MAX = 5,
     LISTINGS_TO_RETRY = 64,
     HOLD_MS = 20000,
-    FILE_SIZE_UNIT = 4096, /* Of Apache's commit log. */
+    FILE_SIZE_UNIT = 4096, /* The size of Apache's commit log files is a multiple of this. */
     PULL_SUSPEND = 2,
     PULL_HAS_SUBSCRIPTION = 4,
 };
@@ -23,7 +24,7 @@ struct slot {
     struct list node;
     int64_t from;
     int32_t count;
-    bool held; /* A long poll, which takes no room in the flow. */
+    bool held; /* The request is a long poll, which does not count against the flow's limit. */
     struct call call;
 };
 
@@ -86,7 +87,8 @@ static void begin(const struct reader *reader, struct draft *draft, int32_t code
     draft_number(draft, "queueId", reader->queue_id);
 }
 
-/* The group exists in every broker, and the pull commits no offset: it changes nothing. */
+/* Sends a slot's pull. It changes nothing at the broker: its consumer group exists everywhere, and
+ * it commits no offset. */
 static void pull(struct reader *reader, struct slot *slot)
 {
     struct draft draft;
@@ -151,7 +153,9 @@ bool reader_ask(struct reader *reader, int64_t limit)
         if (head->call.state == CALL_DONE || reader->next >= limit) {
             return true;
         }
-        drop_requests(reader); // Apache may miss the arrival, and look again only after 5 s.
+        // Replace the long poll with ordinary pulls, because Apache may miss a new message and
+        // check again only after 5 s.
+        drop_requests(reader);
     }
     while (reader->asked < limit && reader->slot_count < WINDOW) {
         if (!flow_has_room(reader->flow)) {
@@ -182,7 +186,8 @@ static enum reading fail(struct reader *reader, struct call *call)
     return READ_FAILED;
 }
 
-/* The broker has nothing at `next`. Asking again must not spin, so this counts as a failure. */
+/* Handles a response with no message at reader->next. It counts as a failure, so that the caller
+ * backs off instead of spinning. */
 static enum reading fail_empty(struct reader *reader, struct call *call, int64_t end)
 {
     enum reading result = fail(reader, call);
@@ -191,7 +196,8 @@ static enum reading fail_empty(struct reader *reader, struct call *call, int64_t
     return result;
 }
 
-/* READ_WAITING if `next` is within the bounds. */
+/* Returns READ_WAITING if reader->next is within the given bounds, and otherwise READ_MOVED or
+ * READ_BEYOND. */
 static enum reading check_bounds(struct reader *reader, int64_t first, int64_t end)
 {
     if (first <= reader->next && reader->next <= end) {
@@ -205,13 +211,15 @@ static enum reading check_bounds(struct reader *reader, int64_t first, int64_t e
 
 static int64_t true_first(struct reader *reader, int64_t first, int64_t end)
 {
-    reader->gone = reader->gone <= end ? reader->gone : 0; // The queue has begun anew.
+    // A queue that ends below `gone` was recreated.
+    reader->gone = reader->gone <= end ? reader->gone : 0;
     return first > reader->gone ? first : reader->gone;
 }
 
-/* The broker lacks the slot's messages below `to`. Apache 4.9 never raises the beginning of a queue
- * whose messages have all expired, so this reads on to the first that it has. A hole is no expiry:
- * only what is missing from the beginning on counts, and deliver() fails at a message before it. */
+/* Skips the slot's messages below `to`, which the broker lacks. Apache 4.9 never raises the first
+ * offset of a queue whose messages have all expired, so this reads on to the first message that
+ * exists. Only messages missing at the front count as expired; deliver() fails at a hole further
+ * on. */
 static enum reading step_over(struct reader *reader, struct slot *slot, int64_t to)
 {
     bool at_front = slot->from <= reader->first;
@@ -254,8 +262,8 @@ static enum reading ask_bound(struct reader *reader, enum index_question questio
     return READ_WAITING;
 }
 
-/* Apache 4.9 may report a beginning whose index file it has deleted. This bisects for the first
- * that it has; it never deletes the last. */
+/* Takes one step of a binary search for the first index entry that the broker has. Apache 4.9 may
+ * report a first offset whose index file it has deleted, but it never deletes the last file. */
 static enum reading take_probe(struct reader *reader)
 {
     if (!call_ok(&reader->index)) {
@@ -300,7 +308,8 @@ static enum reading take_bound(struct reader *reader)
     if (reader->asked >= offset) {
         return fail_empty(reader, &reader->index, offset);
     }
-    reader->probe_low = reader->asked; // It may have arrived meanwhile.
+    // Probe from the requested offset, whose message may have arrived meanwhile.
+    reader->probe_low = reader->asked;
     reader->probe_high = reader->end = offset;
     return ask_bound(reader, INDEX_PROBE);
 }
@@ -309,7 +318,8 @@ static enum reading take_index(struct reader *reader)
 {
     struct body body;
     json_t *root;
-    // For an offset outside the queue, Apache reports success and leaves out the bounds.
+    // For an offset outside the queue, Apache reports success without the bounds, so ask for those
+    // separately.
     if (call_ok(&reader->index) && call_body(&reader->index).size == 0) {
         return ask_bound(reader, INDEX_FIRST);
     }
@@ -325,7 +335,8 @@ static enum reading take_index(struct reader *reader)
     if (valid) {
         reader->first = first = true_first(reader, first, end);
         reader->end = end;
-        // While step_over() looks for the first message, `asked` is not `next`.
+        // Skip the bounds check while step_over() searches for the first message, when `asked` is
+        // ahead of `next`.
         result = reader->asked == first && reader->next <= end ? READ_WAITING
                                                                : check_bounds(reader, first, end);
     }
@@ -350,7 +361,7 @@ static bool is_at(const struct reader *reader, const struct message *message, in
            slice_equals(message->topic, reader->topic);
 }
 
-/* How many messages the slot's response holds; 0 if they are not what was asked for. */
+/* Returns how many messages the slot's response holds; 0 if they are not the requested ones. */
 static int32_t count_messages(struct reader *reader, const struct slot *slot)
 {
     int32_t count = 0;
@@ -367,8 +378,9 @@ static int32_t count_messages(struct reader *reader, const struct slot *slot)
     return count;
 }
 
-/* A broker returns fewer messages if they are large or on disk. Each short response costs a round
- * trip, so the stride follows at once, and grows the more rarely the more often that failed. */
+/* Adapts the number of messages per pull. A broker returns fewer if they are large or on disk, and
+ * each short response costs a round trip. So the number shrinks at once, and after each shrink it
+ * takes longer to grow again. */
 static void adapt_stride(struct reader *reader, const struct slot *slot, int32_t count)
 {
     if (count < slot->count && !slot->held) {
@@ -393,7 +405,9 @@ static enum reading deliver(struct reader *reader, struct slot *slot, struct sli
     }
     reader->end = reader->end > slot->from + count ? reader->end : slot->from + count;
     if (slot->held && !flow_has_room(reader->flow)) {
-        drop_requests(reader); // Thousands of queues may wake at once.
+        // Drop the long poll's messages to respect the flow's limit, since thousands of queues may
+        // wake at once.
+        drop_requests(reader);
         return READ_WAITING;
     }
     adapt_stride(reader, slot, count);
@@ -420,8 +434,9 @@ static bool refuses_pulls(int32_t code)
            code == RESPONSE_INVALID_PARAMETER || code == RESPONSE_SYSTEM_ERROR;
 }
 
-/* For position 0, Apache reads the beginning of its oldest file, whichever that is by now. So what
- * it returns for the first message that it ever stored may be a piece of another one. */
+/* Whether the response for offset 0 holds the wrong bytes. For position 0, Apache reads the start
+ * of its oldest remaining file, so in place of its first message ever it may return part of another
+ * one. */
 static bool has_stand_in(const struct reader *reader, const struct slot *slot)
 {
     const struct slice body = call_body(&slot->call);
@@ -436,13 +451,14 @@ static bool has_stand_in(const struct reader *reader, const struct slot *slot)
            !(message_decode(body, &message, &size) == STATUS_OK && is_at(reader, &message, 0));
 }
 
-/* The offset at which the broker went on instead of the slot's; that itself if it did not. */
+/* Returns the offset to which the broker skipped ahead, or slot->from if it did not skip. */
 static int64_t resumed_at(const struct reader *reader, const struct slot *slot, int64_t end)
 {
     struct message message;
     size_t size;
     int64_t at = slot->from;
-    // The second means that the file of its index is gone too.
+    // Both codes name the next offset. PULL_NOT_FOUND means that the broker has deleted the index
+    // file too.
     if (call_code(&slot->call) == RESPONSE_PULL_RETRY_IMMEDIATELY ||
         call_code(&slot->call) == RESPONSE_PULL_NOT_FOUND) {
         call_number(&slot->call, "nextBeginOffset", &at);
@@ -519,7 +535,7 @@ enum reading reader_take(struct reader *reader, struct slice *messages)
         result = (reader->by_index ? take_view : take_pull)(reader, slot, messages);
     }
     if (result == READ_FAILED) {
-        reader->by_index = false; // The refusal may have been temporary.
+        reader->by_index = false; // Try pulls again, since their rejection may have been temporary.
     }
     return result;
 }

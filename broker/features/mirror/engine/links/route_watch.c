@@ -5,13 +5,15 @@
 
 enum {
     TIMEOUT_MS = 3000,
-    TRIES_MAX = 3, /* One lost request is no finding. */
+    TRIES_MAX = 3, /* A nameserver counts as silent only after this many lost requests. */
     PERIOD_MS = 10000,
     BLOCKED_PERIOD_MS = 2000,
-    LEFT_PERIOD_MS = 60000, /* Each rejection is a line in the nameserver's log. */
+    /* Routes that are not expected are checked rarely, because a nameserver logs each rejection. */
+    LEFT_PERIOD_MS = 60000,
     FENCING_PERIOD_MS = 1000,
     PENDING_PERIOD_MS = 100,
-    TAKEOVER_MS = 10000, /* Until then, a route that is pending is no problem. */
+    /* For this long after the switch, a pending route is not reported as a problem. */
+    TAKEOVER_MS = 10000,
 };
 
 #define OR_LEAVE "; with `raftmq migrate set --leave-routes`, clients must ask this cluster instead"
@@ -46,7 +48,8 @@ static void note(struct context *context, const char *key)
     }
 }
 
-/* Whether the node registers there by its configuration: at any, or at a foreign one. */
+/* Whether this node is configured to register at that nameserver. With `foreign`, only the foreign
+ * nameservers count. */
 static bool is_configured(const struct mirror_group *group, struct host host, bool foreign)
 {
     size_t end = group->nameserver_count + group->foreign_nameserver_count;
@@ -78,7 +81,8 @@ static void conclude_left(struct route_watch *watch)
              "cluster key; after the switch, clients must ask this cluster's own nameservers");
 }
 
-/* It may be down for good, and a switch is most needed when a site is failing. */
+/* Sets the verdict, and only mentions a nameserver that does not respond. That one may be down for
+ * good, and a switch is most needed when a site is failing. */
 static void conclude_with_silent(struct route_watch *watch, enum route_verdict verdict,
                                  struct host silent)
 {
@@ -97,7 +101,8 @@ static void judge_before(struct route_watch *watch, struct context *context,
                          const struct host_list *nameservers)
 {
     char address[HOST_TEXT_SIZE];
-    struct host found[NAMESERVER_OPEN + 1] = {0}; /* One nameserver for each finding. */
+    /* For each kind of finding, one nameserver that had it. */
+    struct host found[NAMESERVER_OPEN + 1] = {0};
     for (size_t i = 0; i < nameservers->count; i++) {
         found[watch->findings[i]] = nameservers->hosts[i];
     }
@@ -129,7 +134,8 @@ static void judge_before(struct route_watch *watch, struct context *context,
     }
 }
 
-/* The nameservers of a lost site may be gone, and so may any once the route was taken. */
+/* Decides whether the routes were taken after the switch. After a promotion, or once they have been
+ * taken, nameservers may be gone, so only one that still lists the source counts as a failure. */
 static void judge_after(struct route_watch *watch, struct context *context,
                         const struct host_list *nameservers, bool promoted)
 {
@@ -181,8 +187,8 @@ static void end_round(struct route_watch *watch, struct context *context)
 
 /* --- Requests ----------------------------------------------------------------------------- */
 
-/* Each has a new connection, since an open one keeps the key that it began with. True once it has a
- * response, or has failed for good. */
+/* Sends a request on a new connection, because an open connection keeps the key that it began with.
+ * Returns true once there is a response, or all tries have failed. */
 static bool ask(struct route_watch *watch, struct context *context,
                 const struct source_broker *source, struct host host, bool with_key, int32_t code)
 {
@@ -214,7 +220,8 @@ static void end_request(struct route_watch *watch, struct context *context)
     context->again = true;
 }
 
-/* Clients may be told a stable or an external address, but the registrar meets the direct ones. */
+/* Reads a nameserver's list of brokers. The list has the addresses as they were registered, not the
+ * stable or external ones that clients may get. */
 static void take_listing(struct route_watch *watch, struct context *context)
 {
     struct body body;
@@ -234,8 +241,9 @@ static void take_listing(struct route_watch *watch, struct context *context)
     body_close(&body);
 }
 
-/* A handshake proves the key. Without one, a request that only brokers may send shows whether the
- * nameserver demands it; this one changes nothing. */
+/* Tests whether the nameserver would accept this cluster's registration; returns true when known.
+ * With a cluster key, the handshake shows that. Without one, it sends a harmless request that only
+ * brokers may send. */
 static bool knock(struct route_watch *watch, struct context *context,
                   const struct source_broker *source)
 {
@@ -251,8 +259,9 @@ static bool knock(struct route_watch *watch, struct context *context,
     return true;
 }
 
-/* The sites may know a nameserver by different addresses. So one is missing only if the source has
- * more that the mirror does not know than the other way round. */
+/* Returns a nameserver in the source's settings that the mirror does not know; port 0 if none. The
+ * sites may know a nameserver by different addresses, so one counts as missing only if the source
+ * has more unmatched addresses than the mirror. */
 static struct host find_unnamed(const struct context *context, const struct host_list *named,
                                 struct slice config)
 {
@@ -288,7 +297,8 @@ static void begin_round(struct route_watch *watch, struct context *context,
         watch->switched_ms = context->now_ms;
         watch->rounds.due_ms = 0;
     }
-    // Between the fence and the switch, no finding changes anything.
+    // Skip the check between fencing the source and the switch, when no result would change
+    // anything.
     bool looks = !passive || context->phase == MIRROR_COPYING || context->phase == MIRROR_FENCING;
     if (!looks || !rounds_begin(context, &watch->rounds)) {
         return;
@@ -333,7 +343,8 @@ void route_watch_step(struct route_watch *watch, struct context *context,
         }
         break;
     case WATCH_KNOCKING:
-        // Apache's nameservers take anyone's registration.
+        // Test for admission only with a raftmq source, because Apache's nameservers accept any
+        // registration.
         if (context->apache || watch->switched_ms != 0 ||
             watch->findings[watch->at] == NAMESERVER_SILENT || knock(watch, context, source)) {
             end_request(watch, context);

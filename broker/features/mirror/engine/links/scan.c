@@ -73,6 +73,6 @@ bool scan_search(struct context *context, enum copy_part part, struct call *call
         return false;
     }
     call_reset(call);
-    *offset -= *offset > 0; // Apache may round to the nearest.
+    *offset -= *offset > 0; // Go back by one, since Apache may round to the nearest message.
     return true;
 }

@@ -98,7 +98,8 @@ bool host_is_own(const struct mirror_group *group, struct host host)
     return host_equals(group->replica, host);
 }
 
-/* Those that are listed come first, because former ones go when the text is full. */
+/* Adds newly listed replicas of the source to the engine's notes. The listed ones come first, so
+ * that former ones are dropped when the text is full. */
 static void note_replicas(struct context *context, struct host_list listed)
 {
     const struct host_list known = source_replicas(context);
@@ -145,7 +146,7 @@ struct host_list source_note_listing(struct context *context, const struct broke
     return replicas;
 }
 
-/* False if the route has no master of the source. */
+/* Points the engine at the source's master in this route. Returns false if the route has none. */
 static bool follow(struct source_broker *source, struct context *context,
                    const struct broker_data *broker)
 {

@@ -142,7 +142,8 @@ static enum task take_levels(struct apache_pending *pending, struct context *con
     return task;
 }
 
-/* An LMQ's offsets follow the order of the source's commit log, which the copy does not keep. */
+/* Whether any consumer has offsets in an LMQ. They cannot be migrated, because they follow the
+ * order of the source's commit log, which the copy does not keep. */
 static bool has_lmq_consumers(const struct offsets *offsets)
 {
     const char *key;
@@ -165,7 +166,8 @@ static enum task read_progress(struct apache_pending *pending, struct context *c
     draft_init(&draft, REQUEST_GET_ALL_DELAY_OFFSET);
     bool known = request_succeeds(context, PART_PENDING, &pending->levels, &context->master, &draft,
                                   "read the source's delay offsets");
-    // Version 4.9 has no timers, but shows any key of its configuration file.
+    // Apache 4.9 has no timers, although its settings show timerWheelEnable if that is in its
+    // configuration file.
     if (call_code(&pending->wheel) == RESPONSE_REQUEST_CODE_NOT_SUPPORTED) {
         pending->has_wheel = false;
     }
@@ -308,7 +310,7 @@ static void visit_stream(void *argument, const struct message *message)
     }
 }
 
-/* Where this round begins to read the stream. */
+/* Returns the offset at which this round begins to read the system queue. */
 static int64_t start_of(struct apache_pending *pending, const struct stream *stream)
 {
     struct halves *halves = &pending->halves;
@@ -452,7 +454,8 @@ static void visit_retry(void *argument, const struct message *message)
                      json_get_i64(last_retry(pending), "popped", 0), message);
 }
 
-/* A group that only pops may have no retry topic at the source. */
+/* Creates the consumer group's retry topic locally if the source has none, as for a group that only
+ * pops. Returns true once the topic exists. */
 static bool has_retry_topic(struct apache_pending *pending, struct context *context,
                             const struct copy *copy, struct slice group)
 {

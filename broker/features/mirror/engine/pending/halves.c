@@ -4,25 +4,29 @@
 #include <stdlib.h>
 
 enum {
-    MARKS_BEHIND = 1 << 28, /* Bits: 32 MB. */
-    MARKS_AHEAD = 1 << 20,  /* The two topics' ends are not read at the same moment. */
+    /* How many half offsets before the topic's end have a bit in `marks`: 32 MB. */
+    MARKS_BEHIND = 1 << 28,
+    /* A marker may be this far beyond the half topic's end, because the two topics' ends are read
+     * at different times. */
+    MARKS_AHEAD = 1 << 20,
     COPIES_MAX = 4096,
 };
 
-/* The transactions whose messages have one waiting_id; nearly always one. */
+/* The transactions whose messages have the same waiting_id. There is nearly always just one. */
 struct family {
     struct map_node node;
     struct waiting_id identity;
-    struct list members; /* By their newest copy, which is the checker's order. */
+    /* Ordered by their newest copy, which is the order in which Apache checks them. */
+    struct list members;
 };
 
 struct transaction {
     struct list node;
-    struct twin *carried; /* NULL: it is over. */
+    struct twin *carried; /* The transaction's copy in the local group; NULL if it has ended. */
     bool marked;
-    int64_t checks; /* Of its newest copy. */
+    int64_t checks; /* The number of check-backs that its newest half message records. */
     int64_t newest;
-    struct buf copies; /* Their half offsets. */
+    struct buf copies; /* The half offsets of all copies of its half message. */
 };
 
 static void drop(struct halves *halves, struct transaction *transaction)
@@ -55,7 +59,8 @@ void halves_close(struct halves *halves)
     *halves = (struct halves){0};
 }
 
-/* NULL if the checker had passed all its copies before the survey, or if there is no room. */
+/* Finds or creates the family of a half message. Returns NULL if Apache's checker had passed all
+ * its copies before the survey, or if there are too many transactions. */
 static struct family *family_of(struct halves *halves, struct outlet *outlet,
                                 const struct message *half)
 {
@@ -120,8 +125,9 @@ static bool is_marked(const struct halves *halves, int64_t offset)
            (halves->marks.data[bit / 8] >> (bit % 8) & 1) != 0;
 }
 
-/* The transaction that a copy continues; NULL if the family has none. A copy does not name it, but
- * counts one check more, and the checker copies a decided one only while its marker is late. */
+/* Returns the transaction that a check-back's copy of a half message belongs to; NULL if the family
+ * has none. A copy does not name its transaction, so this prefers one with one check fewer, and
+ * then an unresolved one: Apache copies a resolved one only while its marker is late. */
 static struct transaction *continued_by(const struct family *family, int64_t checks)
 {
     struct transaction *best = NULL;
@@ -164,7 +170,8 @@ void halves_visit(struct halves *halves, struct outlet *outlet, const struct mes
     transaction->marked |= marked;
     transaction->checks = checks;
     transaction->newest = half->queue_offset;
-    // The first copy is the producer's, and the last is the one that a check-back decides.
+    // When the list is full, overwrite its last entry. That keeps the producer's original and the
+    // newest copy, which a check-back decides.
     transaction->copies.size -=
         transaction->copies.size == COPIES_MAX * sizeof(uint64_t) ? sizeof(uint64_t) : 0;
     buf_put_le64(&transaction->copies, (uint64_t)half->queue_offset);

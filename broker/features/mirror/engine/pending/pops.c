@@ -7,26 +7,29 @@
 
 enum { MESSAGES_MAX = 256, BITMAP_BITS = 32, KEY_SIZE = 2 * NAME_MAX_SIZE + 80 };
 
-/* One pop from one queue. */
+/* Apache's record of one pop from one queue, with the acknowledgments seen so far. */
 struct checkpoint {
-    struct map_node node; /* By "group@topic@queue@start@pop time". */
+    struct map_node node; /* Keyed by "group@topic@queue@start@pop time". */
     int32_t queue_id;
     int64_t pop_ms;
     int64_t due_ms;
-    struct buf popped; /* Offsets; empty until the checkpoint itself is seen. */
+    struct buf popped; /* The popped offsets; empty while only acknowledgments have been seen. */
     struct buf acked;
-    int64_t
-        timer_offset; /* Of the checkpoint in the timer topic, or until then of an ack; or -1. */
+    /* The checkpoint's offset in the timer topic, or an acknowledgment's until the checkpoint is
+     * seen; or -1. */
+    int64_t timer_offset;
     int64_t timer_out_ms;
     int32_t revive_queue;
-    int64_t revive_offset; /* -1: not seen there. */
+    /* The checkpoint's offset in the revive log; -1 if it was not seen there. */
+    int64_t revive_offset;
     char key[];
 };
 
-/* By "topic@queue@offset"; and by "topic@queue@-1", with the lowest such offset as its value. */
+/* An unacknowledged message of a pop retry queue, keyed by "topic@queue@offset". The key
+ * "topic@queue@-1" has the queue's lowest such offset as its value. */
 struct retried {
     struct map_node node;
-    int64_t value; /* When it is due again. */
+    int64_t value; /* When the message is due again. */
     char key[];
 };
 
@@ -60,7 +63,7 @@ void pops_release(struct pops *pops)
     *pops = (struct pops){0};
 }
 
-/* -1 unless it is a number that can be added to another. */
+/* Returns the JSON number, or -1 if it is missing, negative or too large to add safely. */
 static int64_t number_of(const json_t *json)
 {
     int64_t value;
@@ -142,7 +145,8 @@ static void take_checkpoint(struct checkpoint *checkpoint, const json_t *json)
     }
 }
 
-/* NULL if the message is no checkpoint or acknowledgment. */
+/* Applies a checkpoint or acknowledgment message, and returns its checkpoint. Returns NULL if the
+ * message is neither. */
 static struct checkpoint *take(struct pops *pops, struct outlet *outlet,
                                const struct message *message, bool *is_checkpoint)
 {
@@ -231,7 +235,7 @@ static struct retried *find_retried(const struct pops *pops, struct slice topic,
     return node == NULL ? NULL : CONTAINER_OF(node, struct retried, node);
 }
 
-/* Keeps the lowest value. */
+/* Stores `value` under the pop's queue and `offset`, unless a lower value is there already. */
 static void put_retried(struct pops *pops, const struct mirror_record *pop, int64_t offset,
                         int64_t value)
 {
@@ -247,7 +251,8 @@ static void put_retried(struct pops *pops, const struct mirror_record *pop, int6
     retried->value = value < retried->value ? value : retried->value;
 }
 
-/* Appends its struct mirror_record to `records`. */
+/* Appends a struct mirror_record to `records` for each unacknowledged message of the checkpoint.
+ * Messages of pop retry topics go to pops->retried instead. */
 static void collect(struct pops *pops, const struct outlet *outlet, const struct offsets *offsets,
                     const struct checkpoint *checkpoint, struct buf *records)
 {
@@ -259,7 +264,7 @@ static void collect(struct pops *pops, const struct outlet *outlet, const struct
     pop.group = text_split(&key, '@');
     pop.topic = text_split(&key, '@');
     const struct copy_queue *queue = copier_find(outlet->copier, pop.topic, pop.queue_id);
-    // What the group's offset has not passed is popped again anyway.
+    // Skip messages at or beyond the consumer group's offset, which will be popped again anyway.
     int64_t popped = offsets_find(offsets, pop.topic, pop.group, pop.queue_id);
     for (size_t at = 0; queue != NULL && at < checkpoint->popped.size; at += sizeof(uint64_t)) {
         pop.offset = (int64_t)le64_get(checkpoint->popped.data + at);
@@ -276,7 +281,8 @@ static void collect(struct pops *pops, const struct outlet *outlet, const struct
     }
 }
 
-/* The group takes them by rising offset. Of two for one message, the later pop counts. */
+/* Sorts pops by offset, as the local group requires, and then by pop time, so that the later of two
+ * pops of one message wins. */
 static int compare_pops(const void *first, const void *second)
 {
     const struct mirror_record *a = first;
@@ -293,7 +299,8 @@ void pops_carry(struct pops *pops, struct outlet *outlet, const struct offsets *
     MAP_FOREACH(node, &pops->checkpoints)
     {
         const struct checkpoint *checkpoint = CONTAINER_OF(node, struct checkpoint, node);
-        // The wheel's state may be older than the revive log's.
+        // Skip a checkpoint that the revive service has processed, even if the timer wheel's older
+        // state shows it as waiting.
         if (checkpoint->revive_offset < 0 ||
             checkpoint->revive_offset > pops->revived[checkpoint->revive_queue]) {
             collect(pops, outlet, offsets, checkpoint, &records);

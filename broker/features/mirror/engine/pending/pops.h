@@ -1,7 +1,7 @@
-/* Finds what Apache's pop consumers have not acknowledged. A group's offset passes a message when
- * it is popped. Its checkpoint and acknowledgments wait in the timer topic, then pass through the
- * revive log, where what lacks an acknowledgment is copied to the group's pop retry topic.
- * Engine thread. */
+/* Finds the messages that Apache's pop consumers have not acknowledged. A consumer group's offset
+ * passes a message when it is popped. Apache's record of the pop (a checkpoint) and the
+ * acknowledgments wait in the timer topic, and then pass through the revive log. From there, Apache
+ * copies unacknowledged messages to the group's pop retry topic. Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_PENDING_POPS_H
 #define BROKER_FEATURES_MIRROR_ENGINE_PENDING_POPS_H
 
@@ -9,32 +9,37 @@
 
 enum { REVIVE_QUEUES_MAX = 64 };
 
-/* Zeroed, it is valid. */
+/* A zeroed struct is valid. */
 struct pops {
-    int64_t revived[REVIVE_QUEUES_MAX]; /* Set by the owner: the last offset that is done, or -1. */
+    /* Set by the caller: the last offset that Apache has processed in each revive queue, or -1. */
+    int64_t revived[REVIVE_QUEUES_MAX];
     struct map checkpoints;
-    struct map retried; /* Unacknowledged messages of pop retry topics. */
-    struct buf carried; /* The POP records of the last pops_carry(). */
+    struct map retried; /* The unacknowledged messages in pop retry topics, as struct retried. */
+    struct buf carried; /* The MIRROR_POP records that the last pops_carry() sent. */
 };
 
 void pops_release(struct pops *pops);
 
-/* In each round: the timer topic's messages for the revive log, that log, then the sweep. */
+/* In each round, call pops_visit_timer() for each timer that is bound for the revive log, then
+ * pops_visit_revive() for each message of that log, then pops_sweep(). */
 void pops_visit_timer(struct pops *pops, struct outlet *outlet, const struct wheel *wheel,
                       const struct message *message);
 void pops_visit_revive(struct pops *pops, struct outlet *outlet, const struct message *message);
 void pops_sweep(struct pops *pops, const struct wheel *wheel);
 
-/* Under the fence: replaces the group's POP records. */
+/* Replaces the local group's unacknowledged pops with the source's. Call it while the source is
+ * fenced. */
 void pops_carry(struct pops *pops, struct outlet *outlet, const struct offsets *offsets);
 
-/* The topic whose retries `topic` holds for a group that pops; empty if it is no such topic. */
+/* If `topic` is a pop retry topic of the consumer group, returns the original topic; otherwise an
+ * empty slice. */
 struct slice pop_retry_origin(struct slice topic, struct slice group);
-/* After pops_carry(): the lowest unacknowledged offset of a pop retry queue, or else `offset`. */
+/* Returns the lowest unacknowledged offset of a pop retry queue, or `offset` if that is lower. Call
+ * it after pops_carry(). */
 int64_t pops_first_retried(const struct pops *pops, struct slice topic, int32_t queue_id,
                            int64_t offset);
-/* Carries a message of a pop retry topic into the group's retry topic, unless it is acknowledged.
- * `popped`: the group's offset there. */
+/* Copies a message of a pop retry topic as a delayed message of the consumer group's retry topic,
+ * unless it is acknowledged. `popped` is the group's offset in the pop retry queue. */
 void pops_carry_retry(const struct pops *pops, struct outlet *outlet, struct slice group,
                       int64_t popped, const struct message *message);
 

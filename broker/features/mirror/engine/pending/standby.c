@@ -1,6 +1,6 @@
 #include "broker/features/mirror/engine/pending/standby.h"
 
-/* The clocks of the two sites may differ by AHEAD_MS. */
+/* AHEAD_MS is how far the clocks of the two sites may differ. */
 enum { PERIOD_MS = 500, AHEAD_MS = 300000 };
 
 static const char reading[] = "read what waits at the source";
@@ -27,8 +27,8 @@ static bool knows_topic(const struct copier *copier, const struct mirror_record 
             copier_find(copier, message.topic, message.queue_id) != NULL);
 }
 
-/* Takes the probes up to the one with this key off *probes, and returns its topic; empty if that is
- * not known. The source responds in the order of the probes. */
+/* Consumes *probes up to the record with this key, and returns that record's topic; empty if it is
+ * unknown. This works because the source responds in the order of the probes. */
 static struct slice probed_topic(struct slice *probes, uint64_t key)
 {
     struct mirror_record probe;
@@ -40,8 +40,9 @@ static struct slice probed_topic(struct slice *probes, uint64_t key)
     return slice_text("");
 }
 
-/* What has fired or been committed into a queue that is no longer copied exists here only as the
- * carried message, which must therefore stay. */
+/* Queues the records of the source's response for the local group. It skips the withdrawal of a
+ * message that fired or was committed into a queue that is no longer copied, because the pending
+ * message is then the only local copy. */
 static void carry_records(struct standby *standby, struct copier *copier)
 {
     struct slice rest = call_body(&standby->call);
@@ -55,14 +56,15 @@ static void carry_records(struct standby *standby, struct copier *copier)
             keep = topic.size == 0 || copier_left_out(copier, topic);
         }
         standby->kept |= keep;
-        // A topic that is still unknown has been deleted.
+        // Skip a record whose topic is still unknown, since the source has deleted that topic.
         if (!keep && record.kind != MIRROR_OFFSET && knows_topic(copier, &record)) {
             carrier_add(&standby->carrier, &record);
         }
     }
 }
 
-/* Asks for a page and carries it. True when that is done; the response is then still there. */
+/* Requests a page of pending messages from the source, and queues it for the local group. Returns
+ * true when done, with the response still in standby->call. */
 static bool carry_page(struct standby *standby, struct context *context, struct copy *copy,
                        struct draft *draft)
 {
@@ -73,7 +75,8 @@ static bool carry_page(struct standby *standby, struct context *context, struct 
         return false;
     }
     struct slice rest = call_body(&standby->call);
-    // A source that has lost its disks says of everything that it has ended.
+    // Confirm the source's identity first: a source that has lost its disks reports every message
+    // as ended.
     if (rest.size > 0 && !standby->vouched &&
         !rounds_await(context, &copy->life.rounds, &standby->life_ticket)) {
         return false;
@@ -119,13 +122,15 @@ static enum standby_step read_waiting(struct standby *standby, struct context *c
         buf_put_slice(&standby->waiting_after, after);
     }
     call_number(&standby->call, "recalls", &recalls);
-    // What was kept is probed again when its topic can be told, and when all queues are copied.
+    // Ask again about ended messages that were kept, once the listing includes their topics or all
+    // queues are copied.
     bool partial = copier_left_out(&copy->copier, slice_text(""));
     if (standby->kept && !(partial && standby->with_topics)) {
         standby->kept = standby->probed_all = false;
     }
     standby->with_topics = partial;
-    // Another process counts anew.
+    // Ask about all messages again after a recall, or after a lost connection, since another
+    // process has its own count of recalls.
     standby->probed_all = standby->probed_all && recalls == standby->recalls &&
                           standby->breaks == context->source_side.breaks;
     standby->breaks = context->source_side.breaks;
@@ -212,7 +217,7 @@ static enum standby_step end_round(struct standby *standby, struct context *cont
     if (standby->rejected > 0) {
         problem_set(context, PART_PENDING, "%llu waiting messages were rejected here: %s",
                     (unsigned long long)standby->rejected, status_text(standby->carrier.rejection));
-        buf_clear(&standby->waiting_after); // Offer all of them again.
+        buf_clear(&standby->waiting_after); // The next round offers all pending messages again.
     } else {
         problem_clear(context, PART_PENDING);
     }

@@ -1,6 +1,6 @@
-/* Follows the half messages and delays of a raftmq source, round after round. One that has ended
- * there is withdrawn only after the copy of its topic has caught up, so a promotion may repeat it
- * but does not lose it. Engine thread. */
+/* Copies the half messages and delays of a raftmq source, in repeated rounds. A message that has
+ * ended there is removed locally only after the copy of its topic has caught up, so a promotion may
+ * repeat it but does not lose it. Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_PENDING_STANDBY_H
 #define BROKER_FEATURES_MIRROR_ENGINE_PENDING_STANDBY_H
 
@@ -8,34 +8,38 @@
 
 enum standby_step {
     STANDBY_IDLE,
-    STANDBY_WAITING, /* What is new at the source. */
-    STANDBY_LISTING, /* A page of what was carried, */
-    STANDBY_PROBING, /* and which of it has ended. */
+    STANDBY_WAITING, /* Reading the source's new half messages and delays. */
+    STANDBY_LISTING, /* Listing a page of those that the local group holds. */
+    STANDBY_PROBING, /* Asking the source which messages of that page have ended. */
     STANDBY_POPPED,
     STANDBY_FLUSHING,
 };
 
-/* Zeroed, it is valid. */
+/* A zeroed struct is valid. */
 struct standby {
     struct rounds rounds;
-    bool with_pops; /* Set by the owner under the fence. */
+    /* Set by the caller once the source is fenced, to copy unacknowledged pops too. */
+    bool with_pops;
     enum standby_step step;
     struct carrier carrier;
     struct call call;
     uint64_t ticket;
     uint64_t life_ticket;
-    bool vouched; /* The response to `call` is of the source that was copied. */
+    bool vouched; /* The source's identity was confirmed after the response to `call` arrived. */
     struct buf waiting_after;
     struct buf after;
     struct buf probes;
     bool last_page;
-    int64_t until_ms; /* Of this round's probes; 0: all. */
+    /* This round asks only about delays that are due by this time; 0 means all. */
+    int64_t until_ms;
     int64_t recalls;
     uint64_t breaks;
     bool probed_all;
-    bool with_topics; /* A catch-up has left out a queue, so the probes name their topics. */
-    bool kept; /* Something that has ended at the source was not withdrawn for that reason. */
-    uint64_t rejected; /* In the last round. */
+    /* A catch-up has skipped a queue, so the listing must include each message's topic. */
+    bool with_topics;
+    /* A message that has ended at the source was kept, because its queue is not fully copied. */
+    bool kept;
+    uint64_t rejected; /* The number of records that the local group rejected in the last round. */
 };
 
 void standby_close(struct standby *standby);

@@ -3,17 +3,22 @@
 
 #include <stdlib.h>
 
-/* A timer that has just fired may be the equal of one that the wheel has yet to take. */
+/* How long fired timers are still tracked, because one may be identical to a timer that Apache's
+ * wheel has yet to take. */
 enum { FIRED_KEPT_MS = 10000 };
 
-/* The timers whose messages have one waiting_id; nearly always one. A recall has no members. */
+/* The timers whose messages have the same waiting_id; nearly always just one. A recall is stored as
+ * a family without members. */
 struct family {
     struct map_node node;
     struct waiting_id identity;
-    struct message_digest name; /* By which a recall means it, and any other with its key. */
-    int64_t offset;             /* Of its newest message. */
-    int64_t found_end;          /* In its queue, lower offsets have been counted as fired. */
-    struct list members;        /* By their newest copy, which is the order of rolling. */
+    /* A digest of the topic and unique key, by which a recall names its timers. */
+    struct message_digest name;
+    int64_t offset; /* The offset of the family's newest message in the timer topic. */
+    /* Messages below this offset in the destination queue were already counted as fired. */
+    int64_t found_end;
+    /* Ordered by their newest copy, which is the order in which Apache rolls them. */
+    struct list members;
     char topic[];
 };
 
@@ -21,7 +26,9 @@ struct timer {
     struct list node;
     uint64_t key;
     int64_t rolls;
-    bool carried; /* Otherwise it is over, and stays so that a copy does not bring it back. */
+    /* The local group holds the timer. An ended timer stays listed, so that a later copy of its
+     * message does not revive it. */
+    bool carried;
 };
 
 static void drop(struct timers *timers, struct family *family)
@@ -64,7 +71,8 @@ static void withdraw(struct timer *timer, struct outlet *outlet)
     }
 }
 
-/* The timer that a copy continues, which has rolled once less; NULL if there is none. */
+/* Returns the timer that Apache re-appended as this message, which is one with a roll count of
+ * rolls - 1; or NULL. */
 static struct timer *continued_by(const struct family *family, int64_t rolls)
 {
     size_t searched = 0;
@@ -99,7 +107,8 @@ static void join(struct timers *timers, struct outlet *outlet, struct family *fa
         timer->carried = queue != NULL;
         timers->count++;
         if (queue != NULL) {
-            // Apache rounds the time down, and fires when that step has passed.
+            // Add the precision, because Apache rounds the due time down and fires once that step
+            // has passed.
             const struct mirror_record record = {.kind = MIRROR_DELAY,
                                                  .key = timer->key,
                                                  .time_ms =
@@ -207,7 +216,7 @@ void timers_found(struct timers *timers, struct outlet *outlet, const struct mes
         property_number(message, PROPERTY_TIMER_OUT_MS, &out_ms)
             ? find(timers, waiting_id_of(*message, message->topic, message->queue_id, out_ms))
             : NULL;
-    // A last round that is repeated finds the same messages again.
+    // Skip messages that were already counted, since a repeated final round finds them again.
     if (family == NULL || message->queue_offset < family->found_end ||
         list_empty(&family->members)) {
         return;

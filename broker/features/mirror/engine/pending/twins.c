@@ -7,10 +7,11 @@ enum { KEPT_SIZE_MAX = 256 * 1024 * 1024 };
 
 struct twin_set {
     struct map_node node;
-    struct message_digest key[2]; /* Of the message, and of its producer group. */
+    struct message_digest key[2]; /* Digests of the message, and of its topic and producer group. */
     struct list changed;
     struct list members;
-    struct buf record; /* With their message; empty as long as there has been only one. */
+    /* An encoded record with the shared message; empty until the set has had two members. */
+    struct buf record;
 };
 
 struct twin {
@@ -132,13 +133,14 @@ void twins_withdraw(struct twins *twins, struct outlet *outlet, struct twin *twi
     }
 }
 
-/* The first that is carried decides whether the transaction is checked, so expired ones go last. */
+/* Withdraws all half messages of a set and copies them again. Expired ones go last, because the
+ * first one decides whether the local transaction is checked back. */
 static void carry_again(const struct twin_set *set, struct outlet *outlet)
 {
     struct slice bytes = buf_slice(&set->record);
     struct mirror_record kept;
     if (mirror_record_next(&bytes, &kept) != STATUS_OK) {
-        return; // outlet_encode() has reported it.
+        return; // outlet_encode() has already reported that the message is too large.
     }
     LIST_FOREACH(node, &set->members)
     {

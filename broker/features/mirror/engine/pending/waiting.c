@@ -15,7 +15,8 @@ bool property_number(const struct message *message, const char *name, int64_t *o
 struct waiting_id waiting_id_of(struct message message, struct slice topic, int64_t queue_id,
                                 int64_t out_ms)
 {
-    // Apache's copies keep all tracing headers, so an operator's list would change nothing.
+    // The built-in rule for message identity is enough: Apache's copies keep all tracing headers,
+    // so an operator's list of ignored properties would change nothing.
     static const struct identity_rule rule = {.id = RULE_BUILT_IN};
     message.topic = topic;
     return (struct waiting_id){message_digest_of(&rule, &message), out_ms, message.born_time_ms,
