@@ -4,6 +4,7 @@
 #include "broker/machine/items/items.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/random.h"
+#include "common/base/scoped.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -47,10 +48,18 @@ enum status log_copy_open(struct log_copy *copy, struct copy_place *place, const
     options.directory = log_copy_path(copy, "log", path);
     options.disk_number = random_next(&random) | 1;
     enum status status = tree_make(directory);
-    status = status == STATUS_OK ? tree_make(path) : status;
-    status = status == STATUS_OK ? replica_import_open(&options, &copy->log) : status;
-    return status == STATUS_OK ? read_head(copy, replica_import_extent(copy->log).last, &copy->head)
-                               : explain(copy, status);
+    if (status != STATUS_OK) {
+        return explain(copy, status);
+    }
+    status = tree_make(path);
+    if (status != STATUS_OK) {
+        return explain(copy, status);
+    }
+    status = replica_import_open(&options, &copy->log);
+    if (status != STATUS_OK) {
+        return explain(copy, status);
+    }
+    return read_head(copy, replica_import_extent(copy->log).last, &copy->head);
 }
 
 enum status log_copy_open_state(struct log_copy *copy)
@@ -86,29 +95,40 @@ static enum status next_frame(struct slice *frames, uint32_t seed, struct log_fr
     return status;
 }
 
-enum status log_copy_append(struct log_copy *copy, struct slice frames, uint32_t seed)
+static enum status append_frames(struct log_copy *copy, struct slice frames, uint32_t seed)
 {
-    enum status status = STATUS_OK;
-    while (status == STATUS_OK && frames.size > 0) {
+    while (frames.size > 0) {
         struct log_frame frame;
         struct slice payload;
-        status = next_frame(&frames, seed, &frame, &payload);
-        if (status == STATUS_OK && frame.type == LOG_FRAME_COMMAND && !entry_is_readable(payload)) {
-            status = STATUS_NOT_SUPPORTED;
+        enum status status = next_frame(&frames, seed, &frame, &payload);
+        if (status != STATUS_OK) {
+            return status;
         }
-        status = status == STATUS_OK ? replica_import_copy(copy->log, &frame, payload) : status;
-        copy->head = status == STATUS_OK ? head_of(copy, &frame) : copy->head;
+        if (frame.type == LOG_FRAME_COMMAND && !entry_is_readable(payload)) {
+            return STATUS_NOT_SUPPORTED;
+        }
+        status = replica_import_copy(copy->log, &frame, payload);
+        if (status != STATUS_OK) {
+            return status;
+        }
+        copy->head = head_of(copy, &frame);
     }
+    return STATUS_OK;
+}
+
+enum status log_copy_append(struct log_copy *copy, struct slice frames, uint32_t seed)
+{
+    enum status status = append_frames(copy, frames, seed);
     if (status != STATUS_OK && status != STATUS_MALFORMED && status != STATUS_NOT_SUPPORTED) {
         return explain(copy, status);
     }
     enum status synced = replica_import_sync(copy->log);
-    return synced != STATUS_OK || status == STATUS_OK
-               ? explain(copy, synced)
-               : object_fail(
-                     &copy->place->call, status, "entry %" PRIu64 " %s", copy->head.index + 1,
-                     status == STATUS_MALFORMED ? "does not continue the copy"
-                                                : "is of a later release; upgrade the standby");
+    if (synced != STATUS_OK || status == STATUS_OK) {
+        return explain(copy, synced);
+    }
+    return object_fail(&copy->place->call, status, "entry %" PRIu64 " %s", copy->head.index + 1,
+                       status == STATUS_MALFORMED ? "does not continue the copy"
+                                                  : "is of a later release; upgrade the standby");
 }
 
 static enum status apply_frames(struct log_copy *copy, struct slice frames, uint64_t *next)
@@ -130,22 +150,35 @@ static enum status apply_frames(struct log_copy *copy, struct slice frames, uint
     return status;
 }
 
-enum status log_copy_apply(struct log_copy *copy)
+static enum status apply_log(struct log_copy *copy)
 {
     const struct import_extent log = replica_import_extent(copy->log);
     uint64_t next = machine_applied_index(copy->state.machine) + 1;
-    struct buf frames = {0};
-    enum status status =
-        next < log.first || next > log.last + 1 ? explain(copy, STATUS_CORRUPT) : STATUS_OK;
-    while (status == STATUS_OK && next <= log.last) {
-        buf_clear(&frames);
-        status = explain(copy, *copy->place->canceled
-                                   ? STATUS_CANCELED
-                                   : replica_import_read(copy->log, next, log.last,
-                                                         STANDBY_PIECE_MAX, &frames, NULL));
-        status = status == STATUS_OK ? apply_frames(copy, buf_slice(&frames), &next) : status;
+    if (next < log.first || next > log.last + 1) {
+        return explain(copy, STATUS_CORRUPT);
     }
-    buf_close(&frames);
+    SCOPED(buf_close) struct buf frames = {0};
+    while (next <= log.last) {
+        if (*copy->place->canceled) {
+            return explain(copy, STATUS_CANCELED);
+        }
+        buf_clear(&frames);
+        enum status status =
+            replica_import_read(copy->log, next, log.last, STANDBY_PIECE_MAX, &frames, NULL);
+        if (status != STATUS_OK) {
+            return explain(copy, status);
+        }
+        status = apply_frames(copy, buf_slice(&frames), &next);
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    return STATUS_OK;
+}
+
+enum status log_copy_apply(struct log_copy *copy)
+{
+    enum status status = apply_log(copy);
     copy->head.lineage = machine_lineage_id(copy->state.machine);
     return status;
 }

@@ -42,9 +42,10 @@ static enum status mark(struct shadow *shadow, const char *name)
 static enum status replace(const char *directory, const char *from, const char *to)
 {
     enum status status = tree_remove(path_of(directory, to).text);
-    return status == STATUS_OK
-               ? tree_rename(path_of(directory, from).text, path_of(directory, to).text)
-               : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return tree_rename(path_of(directory, from).text, path_of(directory, to).text);
 }
 
 /* --- Opening ------------------------------------------------------------------------------ */
@@ -109,7 +110,10 @@ static enum status open_held(struct shadow *shadow)
     bool ending = exists(shadow, "standby/ending");
     enum status status =
         log_copy_open(held, &shadow->place, path_of(shadow->directory, "standby").text);
-    status = status == STATUS_OK ? log_copy_open_state(held) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = log_copy_open_state(held);
     if (status != STATUS_OK) {
         return status;
     }
@@ -119,8 +123,14 @@ static enum status open_held(struct shadow *shadow)
     }
     shadow->stage = ending ? COPY_READY : COPY_HELD;
     status = log_copy_apply(held);
-    status = status == STATUS_OK && ending ? restored_state_flush(&held->state) : status;
-    return status == STATUS_OK && ending ? mark(shadow, "standby/complete") : status;
+    if (status != STATUS_OK || !ending) {
+        return status;
+    }
+    status = restored_state_flush(&held->state);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return mark(shadow, "standby/complete");
 }
 
 static enum status open_seed(struct shadow *shadow)
@@ -141,7 +151,9 @@ enum status shadow_open(struct shadow *shadow)
     if (status == STATUS_OK && exists(shadow, "standby")) {
         status = after_held(shadow, open_held(shadow));
     }
-    status = status == STATUS_OK && exists(shadow, "standby-seed") ? open_seed(shadow) : status;
+    if (status == STATUS_OK && exists(shadow, "standby-seed")) {
+        status = open_seed(shadow);
+    }
     if (status != STATUS_OK) {
         shadow_close(shadow);
     }
@@ -184,6 +196,19 @@ enum status shadow_read(struct shadow *shadow, const struct standby_call *call,
                : out_of_step(shadow);
 }
 
+static enum status make_seed_whole(struct shadow *shadow)
+{
+    enum status status = log_copy_apply(&shadow->seed);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = log_copy_flush(&shadow->seed);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return mark(shadow, "standby-seed/whole");
+}
+
 /* Makes the new copy replace the old one, once it has its store image and its log has caught up
  * with that image. */
 static enum status finish_seed(struct shadow *shadow)
@@ -193,9 +218,7 @@ static enum status finish_seed(struct shadow *shadow)
         machine_applied_index(seed->state.machine) > seed->head.index) {
         return STATUS_OK;
     }
-    enum status status = log_copy_apply(seed);
-    status = status == STATUS_OK ? log_copy_flush(seed) : status;
-    status = status == STATUS_OK ? mark(shadow, "standby-seed/whole") : status;
+    enum status status = make_seed_whole(shadow);
     if (status != STATUS_OK) {
         return after_seed(shadow, status);
     }
@@ -206,9 +229,14 @@ static enum status finish_seed(struct shadow *shadow)
 static enum status append_to_seed(struct shadow *shadow, struct slice frames, uint32_t seed)
 {
     enum status status = shadow->seed.log == NULL ? open_seed(shadow) : STATUS_OK;
-    status = status == STATUS_OK ? after_seed(shadow, log_copy_append(&shadow->seed, frames, seed))
-                                 : status;
-    return status == STATUS_OK ? finish_seed(shadow) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = after_seed(shadow, log_copy_append(&shadow->seed, frames, seed));
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return finish_seed(shadow);
 }
 
 enum status shadow_append(struct shadow *shadow, const struct standby_call *call,
@@ -247,9 +275,14 @@ static enum status put_piece(struct shadow *shadow, const struct standby_call *c
         status = sink.begin(sink.context);
         shadow->sink.path = NULL;
     }
-    status = status == STATUS_OK ? sink.put(sink.context, piece) : status;
+    if (status == STATUS_OK) {
+        status = sink.put(sink.context, piece);
+    }
     shadow->sink_offset = call->offset + piece.size;
-    return on_disk(shadow, status == STATUS_OK && call->ends ? sink.end(sink.context) : status);
+    if (status == STATUS_OK && call->ends) {
+        status = sink.end(sink.context);
+    }
+    return on_disk(shadow, status);
 }
 
 enum status shadow_load(struct shadow *shadow, const struct standby_call *call, struct slice piece)
@@ -260,7 +293,9 @@ enum status shadow_load(struct shadow *shadow, const struct standby_call *call, 
         return out_of_step(shadow);
     }
     enum status status = put_piece(shadow, call, piece);
-    status = status == STATUS_OK && call->ends ? log_copy_open_state(seed) : status;
+    if (status == STATUS_OK && call->ends) {
+        status = log_copy_open_state(seed);
+    }
     return status == STATUS_OK ? finish_seed(shadow) : after_seed(shadow, status);
 }
 
@@ -280,7 +315,32 @@ static enum status end_log(struct shadow *shadow, uint64_t index, const struct t
     replica_import_set_members(held->log, shadow->place.log.members,
                                shadow->place.log.member_count);
     enum status status = import_explain(call, replica_import_truncate(held->log, index));
-    return status == STATUS_OK ? takeover_write(takeover, &held->state, held->log) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return takeover_write(takeover, &held->state, held->log);
+}
+
+static enum status prepare_held(struct shadow *shadow, uint64_t index,
+                                const struct takeover *takeover)
+{
+    enum status status = shadow_drop_seed(shadow);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = restored_state_flush(&shadow->held.state);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = mark(shadow, "standby/ending");
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = end_log(shadow, index, takeover);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return mark(shadow, "standby/complete");
 }
 
 enum status shadow_prepare(struct shadow *shadow, uint64_t index, const struct takeover *takeover)
@@ -293,11 +353,7 @@ enum status shadow_prepare(struct shadow *shadow, uint64_t index, const struct t
          shadow->held.head.term >= takeover->term)) {
         return out_of_step(shadow);
     }
-    enum status status = shadow_drop_seed(shadow);
-    status = status == STATUS_OK ? restored_state_flush(&shadow->held.state) : status;
-    status = status == STATUS_OK ? mark(shadow, "standby/ending") : status;
-    status = status == STATUS_OK ? end_log(shadow, index, takeover) : status;
-    status = status == STATUS_OK ? mark(shadow, "standby/complete") : status;
+    enum status status = prepare_held(shadow, index, takeover);
     shadow->stage = COPY_READY;
     return after_held(shadow, status);
 }

@@ -5,17 +5,20 @@
 static enum status read_image(struct standby_job *job, struct shadow *shadow, struct buf *out)
 {
     const struct standby_call *call = &job->call;
-    bool ends = false;
-    enum status status = STATUS_OK;
     job->piece.image = call->image == 0 ? job->image : call->image;
     if (!job->live && shadow->stage != COPY_HELD) {
-        status = STATUS_STALE;
-    } else if (!job->live && call->image == 0) {
-        status = image_slots_open(shadow->images, shadow->held.state.kv, job->image, job->now_ms);
+        return STATUS_STALE;
     }
-    status = status == STATUS_OK ? image_slots_read(shadow->images, job->piece.image, call->offset,
-                                                    call->size, job->now_ms, out, &ends)
-                                 : status;
+    if (!job->live && call->image == 0) {
+        enum status status =
+            image_slots_open(shadow->images, shadow->held.state.kv, job->image, job->now_ms);
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    bool ends = false;
+    enum status status = image_slots_read(shadow->images, job->piece.image, call->offset,
+                                          call->size, job->now_ms, out, &ends);
     job->piece.ends = ends;
     return status;
 }
@@ -94,7 +97,9 @@ void standby_job_run(struct standby_job *job, struct shadow *shadow)
     struct buf out = {0};
     shadow->place.call.error[0] = '\0';
     job->status = job->live ? STATUS_OK : shadow_open(shadow);
-    job->status = job->status == STATUS_OK ? act(job, shadow, &out) : job->status;
+    if (job->status == STATUS_OK) {
+        job->status = act(job, shadow, &out);
+    }
     shadow_describe(shadow, &job->state);
     buf_close(&job->bytes);
     job->bytes = out;

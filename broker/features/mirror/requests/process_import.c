@@ -15,6 +15,7 @@
 #include "broker/machine/state/feature.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/scoped.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/response_status.h"
 
@@ -33,10 +34,14 @@ enum {
 
 static enum status begin(struct broker *broker, size_t size, struct buf **entry)
 {
-    enum status status = machine_feature_level(broker->machine) < FEATURE_LEVEL_3
-                             ? STATUS_MIRROR_PHASE
-                             : broker_accepts_writes(broker);
-    return status == STATUS_OK ? proposer_begin(&broker->proposer, size + 512, entry) : status;
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+        return STATUS_MIRROR_PHASE;
+    }
+    enum status status = broker_accepts_writes(broker);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return proposer_begin(&broker->proposer, size + 512, entry);
 }
 
 static enum status check_size(struct request *request, uint32_t count, uint32_t count_max)
@@ -184,12 +189,21 @@ enum status process_mirror_import(struct broker *broker, struct request *request
     char why[NO_ROOM_TEXT_SIZE];
     struct buf *entry;
     enum status status = decode_import(broker, request, &import);
-    status = status == STATUS_OK ? check_import(request, &import) : status;
-    status = status == STATUS_OK ? check_gap(broker, request, &import) : status;
-    if (status == STATUS_OK && messages.size > 0 && retention_halts_copy(broker, why)) {
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = check_import(request, &import);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = check_gap(broker, request, &import);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (messages.size > 0 && retention_halts_copy(broker, why)) {
         return request_fail(request, STATUS_DISK_FULL, "%s", why);
     }
-    status = status == STATUS_OK ? begin(broker, messages.size, &entry) : status;
+    status = begin(broker, messages.size, &entry);
     if (status != STATUS_OK) {
         return status;
     }
@@ -274,45 +288,55 @@ static enum status restate_records(const struct broker *broker, struct request *
                                    struct buf *out)
 {
     struct slice rest = request->command->body;
-    struct mirror_record record;
-    struct buf scratch = {0};
+    SCOPED(buf_close) struct buf scratch = {0};
     uint32_t count = 0;
-    enum status status = STATUS_OK;
-    while (status == STATUS_OK && rest.size > 0 && count++ <= MIRROR_RECORDS_MAX) {
-        status = mirror_record_next(&rest, &record);
-        if (status == STATUS_OK && (record.kind == MIRROR_HALF || record.kind == MIRROR_DELAY)) {
+    while (rest.size > 0 && count++ <= MIRROR_RECORDS_MAX) {
+        struct mirror_record record;
+        enum status status = mirror_record_next(&rest, &record);
+        if (status != STATUS_OK) {
+            return status;
+        }
+        if (record.kind == MIRROR_HALF || record.kind == MIRROR_DELAY) {
             status = restate_message(request, &record, &scratch);
-        } else if (status == STATUS_OK && record.kind == MIRROR_OFFSET && record.lite.size > 0 &&
-                   record.time_ms > 0) {
+            if (status != STATUS_OK) {
+                return status;
+            }
+        } else if (record.kind == MIRROR_OFFSET && record.lite.size > 0 && record.time_ms > 0) {
             locate_by_time(broker->machine, &record);
         }
-        if (status == STATUS_OK) {
-            mirror_record_put(&record, out);
-        }
+        mirror_record_put(&record, out);
     }
-    buf_close(&scratch);
-    status = status == STATUS_OK ? check_size(request, count, MIRROR_RECORDS_MAX) : status;
-    return status == STATUS_OK ? machine_index_status(broker->machine) : status;
+    enum status status = check_size(request, count, MIRROR_RECORDS_MAX);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return machine_index_status(broker->machine);
 }
 
 enum status process_mirror_carry(struct broker *broker, struct request *request)
 {
     struct operation_mirror carry = {.first_check_ms = live_transaction_timeout_ms(&broker->live)};
-    struct buf records = {0};
-    struct buf *entry;
     enum status status = mirror_id_read(broker, request, &carry.id);
-    if (status == STATUS_OK && machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
-        status = STATUS_MIRROR_PHASE;
+    if (status != STATUS_OK) {
+        return status;
     }
-    status = status == STATUS_OK ? restate_records(broker, request, &records) : status;
-    status = status == STATUS_OK ? begin(broker, records.size, &entry) : status;
-    if (status == STATUS_OK) {
-        carry.data = buf_slice(&records);
-        entry_put_mirror(entry, OPERATION_CARRY, &carry);
-        proposer_add(&broker->proposer, &(struct waiter){.done = on_carried, .to = request->to});
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+        return STATUS_MIRROR_PHASE;
     }
-    buf_close(&records);
-    return status == STATUS_OK ? STATUS_PENDING : status;
+    SCOPED(buf_close) struct buf records = {0};
+    status = restate_records(broker, request, &records);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    struct buf *entry;
+    status = begin(broker, records.size, &entry);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    carry.data = buf_slice(&records);
+    entry_put_mirror(entry, OPERATION_CARRY, &carry);
+    proposer_add(&broker->proposer, &(struct waiter){.done = on_carried, .to = request->to});
+    return STATUS_PENDING;
 }
 
 /* --- QUEUES and CARRIED ------------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/scoped.h"
 #include "common/base/utf8.h"
 #include "common/remoting/mirror/body_mirror.h"
 
@@ -203,26 +204,30 @@ enum status process_mirror_control(struct broker *broker, struct request *reques
     }
     operation.rate = (uint64_t)rate;
     operation.flags = stop ? MIRROR_THEN_STOP : 0;
-    struct buf source = {0};
     bool has_source = operation.action == MIRROR_START || operation.action == MIRROR_SET_SOURCE;
+    if (!has_source) {
+        return propose(broker, request, &operation);
+    }
     struct slice action = {0};
     command_find(command, "action", &action);
     bool standby = slice_equals_text(action, "standby");
-    enum status status =
-        has_source && (standby || mirror_follows_log(machine_mirror(broker->machine)))
-            ? check_standby(broker, request)
-            : STATUS_OK;
-    if (status == STATUS_OK && has_source) {
-        status = operation.action == MIRROR_SET_SOURCE &&
-                         slice_equals_text(command->body, MIRROR_LEAVE_ROUTES)
-                     ? leave_routes(broker, request, &operation, &source)
-                     : take_source(broker, request, &operation, standby, &source);
+    enum status status = standby || mirror_follows_log(machine_mirror(broker->machine))
+                             ? check_standby(broker, request)
+                             : STATUS_OK;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    SCOPED(buf_close) struct buf source = {0};
+    status = operation.action == MIRROR_SET_SOURCE &&
+                     slice_equals_text(command->body, MIRROR_LEAVE_ROUTES)
+                 ? leave_routes(broker, request, &operation, &source)
+                 : take_source(broker, request, &operation, standby, &source);
+    if (status != STATUS_OK) {
+        return status;
     }
     enum operation_type type =
         standby && operation.action == MIRROR_START ? OPERATION_STANDBY : OPERATION_MIRROR;
-    status = status == STATUS_OK ? propose_as(broker, request, type, &operation) : status;
-    buf_close(&source);
-    return status;
+    return propose_as(broker, request, type, &operation);
 }
 
 enum status process_mirror_status(struct broker *broker, struct request *request)
@@ -338,8 +343,11 @@ enum status process_mirror_report(struct broker *broker, struct request *request
     struct buf report = {0};
     uint64_t id = 0;
     enum status status = mirror_id_read(broker, request, &id);
-    if (status != STATUS_OK || id != machine_mirror(broker->machine)->id) {
-        return status != STATUS_OK ? status : STATUS_MIRROR_PHASE;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (id != machine_mirror(broker->machine)->id) {
+        return STATUS_MIRROR_PHASE;
     }
     if (!json_object_restate(request->command->body, &report)) {
         buf_close(&report);

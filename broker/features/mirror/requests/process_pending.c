@@ -8,6 +8,7 @@
 #include "broker/machine/delays/delays.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/base64url.h"
+#include "common/base/scoped.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -172,29 +173,26 @@ static enum status list_progress(struct broker *broker, struct request *request,
                                  enum progress_listing listing, struct page *page)
 {
     struct slice after = {0};
-    struct buf given = {0};
-    struct buf cursor = {0};
-    enum status status = STATUS_OK;
+    SCOPED(buf_close) struct buf given = {0};
+    SCOPED(buf_close) struct buf cursor = {0};
     if (command_find(request->command, "after", &after) && after.size > 0) {
         bool valid = after.size <= AFTER_MAX && base64url_decode(after, &given) &&
                      given.size > TERM_SIZE && le64_get(given.data) == broker->state.term;
-        buf_put_slice(&cursor,
-                      valid ? slice_from(buf_slice(&given), TERM_SIZE) : slice_of(NULL, 0));
-        status = valid ? STATUS_OK : STATUS_STALE;
+        if (!valid) {
+            return STATUS_STALE;
+        }
+        buf_put_slice(&cursor, slice_from(buf_slice(&given), TERM_SIZE));
     }
-    if (status == STATUS_OK) {
-        status = machine_list_progress(broker->machine, listing, &cursor, &page->records);
-    }
+    enum status status = machine_list_progress(broker->machine, listing, &cursor, &page->records);
     page->more = status == STATUS_PENDING;
-    if (page->more) {
-        buf_clear(&given);
-        buf_put_le64(&given, broker->state.term);
-        buf_put_slice(&given, buf_slice(&cursor));
-        base64url_append(&page->after, buf_slice(&given));
+    if (!page->more) {
+        return status;
     }
-    buf_close(&given);
-    buf_close(&cursor);
-    return page->more ? STATUS_OK : status;
+    buf_clear(&given);
+    buf_put_le64(&given, broker->state.term);
+    buf_put_slice(&given, buf_slice(&cursor));
+    base64url_append(&page->after, buf_slice(&given));
+    return STATUS_OK;
 }
 
 static enum status fill(struct broker *broker, struct request *request, struct page *page)
@@ -233,14 +231,18 @@ enum status process_mirror_pending(struct broker *broker, struct request *reques
     struct page *page = mem_zalloc(sizeof *page);
     page->to = request->to;
     enum status status = fill(broker, request, page);
-    status = status == STATUS_OK ? machine_index_status(broker->machine) : status;
-    if (status == STATUS_OK && page->count > 0) {
-        read_messages(broker, page->refs, page->count, on_read, page);
-        return STATUS_PENDING;
-    }
     if (status == STATUS_OK) {
-        respond(broker, page);
+        status = machine_index_status(broker->machine);
     }
-    page_free(page);
-    return status == STATUS_OK ? STATUS_PENDING : status;
+    if (status != STATUS_OK) {
+        page_free(page);
+        return status;
+    }
+    if (page->count > 0) {
+        read_messages(broker, page->refs, page->count, on_read, page);
+    } else {
+        respond(broker, page);
+        page_free(page);
+    }
+    return STATUS_PENDING;
 }

@@ -33,16 +33,19 @@ static void on_trimmed(struct broker *broker, const struct waiter *waiter,
 static enum status find_horizon(struct machine *machine, const struct topic *topic,
                                 const int64_t *fronts, uint64_t *horizon)
 {
-    enum status status = STATUS_OK;
     *horizon = machine_mirror(machine)->import_end;
-    for (uint32_t i = 0; i < topic->queue_count && status == STATUS_OK; i++) {
-        struct index_entry entry;
-        if (fronts[i] < topic->queues[i].offset_next) {
-            status = machine_queue_peek(machine, &topic->queues[i], fronts[i], &entry);
-            *horizon = status == STATUS_OK && entry.position < *horizon ? entry.position : *horizon;
+    for (uint32_t i = 0; i < topic->queue_count; i++) {
+        if (fronts[i] >= topic->queues[i].offset_next) {
+            continue;
         }
+        struct index_entry entry;
+        enum status status = machine_queue_peek(machine, &topic->queues[i], fronts[i], &entry);
+        if (status != STATUS_OK) {
+            return status;
+        }
+        *horizon = entry.position < *horizon ? entry.position : *horizon;
     }
-    return status;
+    return STATUS_OK;
 }
 
 static enum status trim_queues(struct broker *broker, struct request *request, struct slice name)
@@ -73,10 +76,11 @@ static enum status trim_queues(struct broker *broker, struct request *request, s
     struct operation_history discard = {
         .id = topic->id, .topic_changed_index = topic->changed_index, .data = items};
     enum status status = find_horizon(broker->machine, topic, fronts, &discard.horizon);
-    if (status == STATUS_OK) {
-        status = history_propose(broker, OPERATION_DISCARD, &discard,
-                                 &(struct waiter){.done = on_trimmed, .to = request->to});
+    if (status != STATUS_OK) {
+        return status;
     }
+    status = history_propose(broker, OPERATION_DISCARD, &discard,
+                             &(struct waiter){.done = on_trimmed, .to = request->to});
     return status == STATUS_OK ? STATUS_PENDING : status;
 }
 

@@ -73,9 +73,10 @@ enum status carry_offset(struct machine *machine, const struct operation *carry,
     struct topic *topic;
     enum status status = find_topic(machine, record, &topic);
     (void)carry;
-    return status == STATUS_OK
-               ? offset_move(machine, record->group, topic, record->queue_id, record->offset)
-               : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return offset_move(machine, record->group, topic, record->queue_id, record->offset);
 }
 
 enum status carry_pop(struct machine *machine, const struct operation *carry,

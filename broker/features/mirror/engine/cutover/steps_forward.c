@@ -128,7 +128,10 @@ enum task run_inspect(struct cutover *cutover)
     }
     draft_init(&draft, REQUEST_GET_BROKER_CONFIG);
     enum task task = step_ask_source(cutover, &draft, "read the source's settings");
-    task = task == TASK_DONE ? fence_inspect(context, call_body(&cutover->call)) : task;
+    if (task != TASK_DONE) {
+        return task;
+    }
+    task = fence_inspect(context, call_body(&cutover->call));
     if (task != TASK_DONE) {
         return task;
     }
