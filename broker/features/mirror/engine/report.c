@@ -1,4 +1,5 @@
 #include "broker/features/mirror/engine/report.h"
+#include "common/base/min_max.h"
 
 enum { PERIOD_MS = 500 };
 
@@ -25,12 +26,11 @@ static struct progress copier_progress(struct report *report, struct context *co
                                 .queues = copier->queue_count};
     uint64_t now_ms = context->now_ms;
     report->level_ms = progress.lag.messages == 0 ? now_ms : report->level_ms;
-    uint64_t moved_ms =
-        copier->progress_ms > report->level_ms ? copier->progress_ms : report->level_ms;
+    uint64_t moved_ms = u64_max(copier->progress_ms, report->level_ms);
     // A failing queue or topic counts as a stall even while the others make progress.
     report->unsound_ms =
         copier->unsound == 0 && copy->metadata.rejected_topics == 0 ? now_ms : report->unsound_ms;
-    progress.moved_ms = report->unsound_ms < moved_ms ? report->unsound_ms : moved_ms;
+    progress.moved_ms = u64_min(report->unsound_ms, moved_ms);
     return progress;
 }
 
@@ -98,7 +98,7 @@ static void put_progress(struct report *report, const struct context *context,
     const struct copy_lag lag = progress.lag;
     uint64_t now_ms = context->now_ms;
     uint64_t silent_ms = now_ms - context->source_side.heard_ms;
-    uint64_t bytes = progress.bytes > report->sent_bytes ? progress.bytes : report->sent_bytes;
+    uint64_t bytes = u64_max(progress.bytes, report->sent_bytes);
     report->figures.lag_messages = lag.messages;
     report->figures.lag_ms = lag.ms;
     report->figures.stalled = mirror_phase_follows(context->phase) &&

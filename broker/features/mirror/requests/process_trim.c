@@ -7,6 +7,7 @@
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/min_max.h"
 #include "common/remoting/attributes/lite_names.h"
 
 static void on_trimmed(struct broker *broker, const struct waiter *waiter,
@@ -43,7 +44,7 @@ static enum status find_horizon(struct machine *machine, const struct topic *top
         if (status != STATUS_OK) {
             return status;
         }
-        *horizon = entry.position < *horizon ? entry.position : *horizon;
+        *horizon = u64_min(entry.position, *horizon);
     }
     return STATUS_OK;
 }

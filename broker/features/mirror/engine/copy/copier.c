@@ -1,4 +1,5 @@
 #include "broker/features/mirror/engine/copy/copier.h"
+#include "common/base/min_max.h"
 #include "common/remoting/body_stats.h"
 
 #include <inttypes.h>
@@ -336,8 +337,7 @@ static void set_bounds(struct copier *copier, const struct sweep_slot *slot,
     }
     queue->swept_end = entry->offset_max;
     queue->stated_first = entry->offset_min;
-    queue->swept_first =
-        entry->offset_min > queue->reader.gone ? entry->offset_min : queue->reader.gone;
+    queue->swept_first = i64_max(entry->offset_min, queue->reader.gone);
     queue->swept_ms = entry->updated_ms;
     if (entry->offset_max > queue->reader.end) {
         queue->reader.end = entry->offset_max;
@@ -548,7 +548,7 @@ struct source_reach copier_reach(struct copier *copier, const struct context *co
             reach.position = queue->reader.position;
         }
         if (queue->swept_ms > reach.time_ms && queue->swept_ms != INT64_MAX) {
-            reach.time_ms = queue->swept_ms < now_ms ? queue->swept_ms : now_ms;
+            reach.time_ms = i64_min(queue->swept_ms, now_ms);
         }
     }
     return reach;
@@ -559,7 +559,7 @@ struct copy_lag copier_lag(struct copier *copier, const struct context *context)
     struct copy_lag lag = {0};
     COPIER_FOREACH(queue, copier)
     {
-        int64_t cursor = queue->cursor > queue->reader.first ? queue->cursor : queue->reader.first;
+        int64_t cursor = i64_max(queue->cursor, queue->reader.first);
         if (cursor >= queue->mark) {
             queue->mark = queue->reader.end;
             queue->mark_ms = context->now_ms;
@@ -567,7 +567,7 @@ struct copy_lag copier_lag(struct copier *copier, const struct context *context)
         if (cursor < queue->reader.end) {
             uint64_t ms = context->now_ms - queue->mark_ms;
             lag.messages += (uint64_t)(queue->reader.end - cursor);
-            lag.ms = ms > lag.ms ? ms : lag.ms;
+            lag.ms = u64_max(ms, lag.ms);
             lag.queues++;
         }
     }

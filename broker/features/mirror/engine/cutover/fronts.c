@@ -1,4 +1,5 @@
 #include "broker/features/mirror/engine/cutover/fronts.h"
+#include "common/base/min_max.h"
 #include "common/remoting/attributes/lite_names.h"
 
 #include <inttypes.h>
@@ -62,8 +63,7 @@ static void plan_queues(struct fronts *fronts, struct copier *copier)
     json_t *queues = NULL;
     COPIER_FOREACH(queue, copier)
     {
-        int64_t first =
-            queue->stated_first < queue->sum.next ? queue->stated_first : queue->sum.next;
+        int64_t first = i64_min(queue->stated_first, queue->sum.next);
         if (!continues(queue) || first <= queue->sum.first) {
             continue;
         }

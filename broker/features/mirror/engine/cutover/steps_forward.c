@@ -1,5 +1,6 @@
 /* The steps of a mirror's cut-over, from the operator's command to the switch. */
 #include "broker/features/mirror/engine/cutover/steps.h"
+#include "common/base/min_max.h"
 
 enum {
     QUICK_ROUND_MS = 1500,
@@ -230,18 +231,13 @@ enum task run_survey(struct cutover *cutover)
         cutover, fence_step(&cutover->fence, cutover->context, GOAL_SURVEY, true), CUTOVER_HOLD);
 }
 
-static uint64_t longer(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* Records how far the source's commit log has come; an abort searches for commits from there on.
  * Call it only before the source is stopped. */
 static void note_reach(struct cutover *cutover)
 {
     const struct source_reach reach = copier_reach(&cutover->copy->copier, cutover->context);
     int64_t known = json_get_i64(attempt_notes(cutover), "position", cutover->position);
-    attempt_note(cutover, "position", reach.position > known ? reach.position : known);
+    attempt_note(cutover, "position", i64_max(reach.position, known));
     attempt_note(cutover, "storedMs", reach.time_ms);
 }
 
@@ -271,8 +267,8 @@ enum task run_hold(struct cutover *cutover)
         uint64_t batch_ms = fence_batch_ms(context);
         cutover->held_until_ms =
             context->now_ms +
-            longer(cutover->apache->has_popped ? REVIVE_SETTLE_MS : TIMERS_SETTLE_MS,
-                   batch_ms == 0 ? 0 : batch_ms + BATCH_SETTLE_MS);
+            u64_max(cutover->apache->has_popped ? REVIVE_SETTLE_MS : TIMERS_SETTLE_MS,
+                    batch_ms == 0 ? 0 : batch_ms + BATCH_SETTLE_MS);
     }
     return step_enter_after(cutover, task, CUTOVER_CATCH_UP);
 }

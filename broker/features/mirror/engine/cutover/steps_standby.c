@@ -2,6 +2,7 @@
  * take over their copies of the source's log (docs/decisions/0099). */
 #include "broker/features/mirror/engine/cutover/steps.h"
 #include "common/base/lineage.h"
+#include "common/base/min_max.h"
 
 #include <inttypes.h>
 
@@ -93,9 +94,8 @@ static void decide(struct cutover *cutover, const struct log_head *head)
 {
     const struct pump *own = &cutover->follower->pumps[0];
     const json_t *members = json_object_get(own->roster, "members");
-    uint64_t epoch =
-        epoch_after(epoch_of(head->term > own->copy.term ? head->term : own->copy.term),
-                    (uint64_t)attempt_wall_ms(cutover));
+    uint64_t epoch = epoch_after(epoch_of(u64_max(head->term, own->copy.term)),
+                                 (uint64_t)attempt_wall_ms(cutover));
     json_t *voters = json_array();
     for (size_t i = 0; i < json_array_size(members); i++) {
         if (json_get_bool(json_array_get(members, i), "voter", false)) {

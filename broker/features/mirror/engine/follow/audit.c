@@ -1,4 +1,5 @@
 #include "broker/features/mirror/engine/follow/audit.h"
+#include "common/base/min_max.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -95,8 +96,7 @@ static bool is_at(const struct pump *pump, const void *index)
 static void reach(struct audit *audit, struct follower_engine *follower, struct context *context)
 {
     const struct pump *best = follower_best(follower);
-    uint64_t moved_ms =
-        follower->progress_ms > audit->since_ms ? follower->progress_ms : audit->since_ms;
+    uint64_t moved_ms = u64_max(follower->progress_ms, audit->since_ms);
     // Do not wait long for a member that is still getting its first copy; it is compared next time.
     bool impatient = context->now_ms >= audit->since_ms + MEMBER_WAIT_MS;
     if (follower_agrees(follower, is_at, &follower->last, impatient)) {

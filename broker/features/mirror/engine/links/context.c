@@ -1,4 +1,5 @@
 #include "broker/features/mirror/engine/links/context.h"
+#include "common/base/min_max.h"
 
 #include <stdarg.h>
 
@@ -80,11 +81,10 @@ bool rounds_begin(struct context *context, struct rounds *rounds)
 void rounds_end(struct context *context, struct rounds *rounds, uint64_t period_ms)
 {
     uint64_t rest_ms = SLOW_ROUND_FACTOR * (context->now_ms - rounds->begun_ms);
-    rest_ms = rest_ms < SLOW_ROUND_REST_MAX_MS ? rest_ms : SLOW_ROUND_REST_MAX_MS;
+    rest_ms = u64_min(rest_ms, SLOW_ROUND_REST_MAX_MS);
     rounds->completed = rounds->begun;
-    rounds->due_ms = period_ms == UINT64_MAX
-                         ? UINT64_MAX
-                         : context->now_ms + (rest_ms > period_ms ? rest_ms : period_ms);
+    rounds->due_ms =
+        period_ms == UINT64_MAX ? UINT64_MAX : context->now_ms + u64_max(rest_ms, period_ms);
     context->again = true;
 }
 
