@@ -197,6 +197,8 @@ void items_forget_topics(struct items *items)
 static void send(struct items *items, struct context *context, struct item_write *write)
 {
     const struct item *item = write->item;
+    // An item that the source has listed in this round is never deleted.
+    ASSERT(!item->removing || item->round != items->round);
     struct draft draft = {0};
     struct buf scratch = {0};
     enum status status = command_decode(buf_slice(&item->frame), &scratch, &draft.command);

@@ -71,6 +71,17 @@ bool attempt_has_fenced(const struct cutover *cutover)
     return json_object_get(attempt_notes(cutover), "fencedMs") != NULL;
 }
 
+bool attempt_is_open(const struct cutover *cutover)
+{
+    enum mirror_phase phase = cutover->context->phase;
+    return mirror_phase_is_passive(phase) && phase != MIRROR_ABORTING && phase < MIRROR_PROMOTING;
+}
+
+bool attempt_is_malformed(const struct cutover *cutover)
+{
+    return attempt_notes(cutover) != NULL && !json_is_object(attempt_notes(cutover));
+}
+
 int64_t attempt_wall_ms(const struct cutover *cutover)
 {
     return (int64_t)clock_wall_ms(cutover->context->ports->clock);
@@ -258,6 +269,8 @@ enum task step_withdraw(struct cutover *cutover, bool all)
     struct context *context = cutover->context;
     struct mirror_record record;
     struct draft draft;
+    // After the switch, the copied half messages and delays belong to this group's clients.
+    ASSERT(mirror_phase_is_passive(context->phase) && cutover->follower == NULL);
     if (!carrier_flush(&cutover->carrier, context, PART_CUTOVER)) {
         return TASK_WORKING;
     }
@@ -373,6 +386,10 @@ static void follow_phase(struct cutover *cutover)
         cutover->copy->offsets.mode = OFFSETS_FOLLOW;
         step_enter(cutover, CUTOVER_RESTORE);
     } else if (!mirror_phase_is_passive(phase) && cutover->state < CUTOVER_ROUTE) {
+        // The route is taken only after this engine's own switch, or by an engine that starts then.
+        ASSERT(cutover->state == CUTOVER_NONE ||
+               (cutover->state == CUTOVER_SWITCH && phase == MIRROR_SWITCHING));
+        ASSERT(cutover->follower == NULL);
         end_attempt(cutover);
         copy_halt(cutover->copy, context);
         memset(context->problems, 0, sizeof context->problems);
@@ -424,6 +441,7 @@ static enum task run_step(struct cutover *cutover)
 void cutover_step(struct cutover *cutover)
 {
     struct context *context = cutover->context;
+    ASSERT(cutover_can_follow(cutover));
     follow_phase(cutover);
     route_watch_step(&cutover->route, context, &cutover->copy->source,
                      json_get_bool(cutover->ledger->status, "promoted", false));

@@ -169,6 +169,7 @@ static enum task write_changes(struct context *context, struct fence_member *mem
                                struct buf *changes, const char *address)
 {
     struct draft draft;
+    ASSERT(ledger_is_fresh(context));
     if (member->writes++ == WRITES_MAX) {
         return task_fail(context, "%s does not keep the settings %s", address, buf_text(changes));
     }

@@ -314,6 +314,7 @@ static bool take_trim(struct call *call, struct context *context)
 static bool run_trims(struct fronts *fronts, struct context *context, const struct copier *copier)
 {
     size_t count = json_array_size(fronts->trims);
+    ASSERT(fronts->state == FRONTS_TRIMMING && mirror_phase_is_passive(context->phase));
     for (size_t i = fronts->trimmed; i < count && i < fronts->trimmed + TRIM_WINDOW; i++) {
         struct call *call = &fronts->calls[i % TRIM_WINDOW];
         const json_t *trim = json_array_get(fronts->trims, i);

@@ -130,6 +130,7 @@ enum task run_release(struct cutover *cutover)
     // First forget the source's old settings: once the claim is deleted, a new leader must not
     // restore them again.
     if (cutover->stage == 0) {
+        ASSERT(!cutover->fence.running);
         json_object_clear(attempt_notes(cutover));
         attempt_note(cutover, "claiming", 1);
         return step_advance(cutover, true);

@@ -88,6 +88,8 @@ static enum task retire_source(struct cutover *cutover, bool patient)
 {
     struct context *context = cutover->context;
     const struct host_list replicas = source_replicas(context);
+    // Retiring cannot be undone. These states begin only once the log shows that the group serves.
+    ASSERT(cutover->state == CUTOVER_RETIRE || cutover->state == CUTOVER_FOLLOW);
     if (part_rests(context, PART_CUTOVER) && !cutover->fence.running) {
         return TASK_WORKING;
     }
@@ -154,6 +156,7 @@ enum task run_follow(struct cutover *cutover)
 
 enum task run_give_up(struct cutover *cutover)
 {
+    ASSERT(mirror_phase_is_passive(cutover->context->phase));
     step_reach(cutover, MIRROR_ABORTING); // follow_phase() enters the next state.
     return TASK_WORKING;
 }
@@ -262,6 +265,8 @@ enum task run_restore(struct cutover *cutover)
 {
     struct context *context = cutover->context;
     enum task task = TASK_DONE;
+    // The source must never serve again once this group serves or is being promoted.
+    ASSERT(mirror_phase_is_passive(context->phase) && context->phase < MIRROR_PROMOTING);
     // Wait briefly, so that a change to the source that was in flight at the abort arrives before
     // it is undone.
     if (attempt_notes(cutover) != NULL &&
@@ -287,6 +292,8 @@ enum task run_withdraw_all(struct cutover *cutover)
         step_withdraw(cutover, cutover->context->apache) != TASK_DONE) {
         return TASK_WORKING;
     }
+    // The notes are forgotten only when no restoration or withdrawal is left that needs them.
+    ASSERT(!cutover->fence.running && cutover->carrier.queued.size == 0);
     json_object_del(cutover->context->notes, "cutover");
     notes_changed(cutover->context);
     return step_enter(cutover, CUTOVER_ABORTED);
@@ -296,6 +303,8 @@ enum task run_aborted(struct cutover *cutover)
 {
     struct context *context = cutover->context;
     if (context->phase == MIRROR_ABORTING) {
+        // The next attempt must not inherit this one's fence or claim.
+        ASSERT(attempt_notes(cutover) == NULL);
         step_reach(cutover, json_get_bool(cutover->ledger->status, "stop", false) ? MIRROR_STOPPED
                                                                                   : MIRROR_COPYING);
     }

@@ -219,6 +219,10 @@ enum task run_scan(struct cutover *cutover)
     if (step_check_route(cutover) == TASK_FAILED) {
         return TASK_FAILED;
     }
+    // No other mirror shares the fence, and Apache's background work has paused before it.
+    ASSERT(!attempt_lacks_claim(cutover));
+    ASSERT(!context->apache ||
+           (cutover->held_until_ms != 0 && context->now_ms >= cutover->held_until_ms));
     attempt_note(cutover, "verifiedMs", cutover->round_store_ms - CLOCK_MARGIN_MS);
     attempt_note_fence(cutover);
     return step_enter(cutover, CUTOVER_STOP);
@@ -244,6 +248,9 @@ static void note_reach(struct cutover *cutover)
 enum task run_hold(struct cutover *cutover)
 {
     struct context *context = cutover->context;
+    // The source's settings change only under this attempt's claim, with the old values noted.
+    ASSERT(attempt_is_open(cutover) && attempt_has_claimed(cutover));
+    ASSERT(json_object_get(attempt_notes(cutover), "members") != NULL);
     if (json_object_get(attempt_notes(cutover), "position") == NULL) {
         note_reach(cutover);
     }
@@ -282,6 +289,9 @@ enum task run_stop(struct cutover *cutover)
     if (!notes_are_written(context)) {
         return TASK_WORKING;
     }
+    // The log knows of the fence before the source does, so that any later leader can lift it.
+    ASSERT(attempt_is_open(cutover));
+    ASSERT(attempt_has_fenced(cutover) || attempt_is_malformed(cutover));
     if (context->apache && cutover->stage == 0) {
         cutover->wait_until_ms = context->now_ms + DECISIONS_MS;
         return step_advance_by(cutover, fence_step(&cutover->fence, context, GOAL_CLOSE, true));
@@ -346,6 +356,8 @@ enum task run_carry(struct cutover *cutover)
 {
     struct context *context = cutover->context;
     struct offsets *offsets = &cutover->copy->offsets;
+    // Half messages, delays and pops are final only once the queues have been copied.
+    ASSERT(attempt_is_open(cutover) && cutover->copy->copier.catch_ups.completed > 0);
     switch (cutover->stage) {
     case 0:
         return step_advance_by(cutover, carry_pending(cutover, true));
@@ -414,11 +426,20 @@ static enum task announce_switch(struct cutover *cutover)
     return task == TASK_FAILED && ++cutover->tries < NOTE_TRIES_MAX ? TASK_WORKING : task;
 }
 
+/* Whether this engine has copied the final offsets, and its last verification has run to its end. A
+ * new leader repeats both, whatever phase it finds. */
+static bool is_verified(const struct cutover *cutover)
+{
+    return cutover->copy->offsets.mode == OFFSETS_EXACT &&
+           cutover->verifier.state == VERIFIER_IDLE && !cutover->verifier.overtaken;
+}
+
 /* Deletes what a raftmq source has deleted. This comes last, so that a cut-over that fails a check
  * has deleted nothing. Apache's retention is not repeated: a migration may be meant to keep
  * more. */
 static enum task repeat_deletions(struct cutover *cutover)
 {
+    ASSERT(attempt_is_open(cutover) && is_verified(cutover) && !cutover->context->apache);
     return fronts_trim(&cutover->fronts, cutover->context, &cutover->copy->copier,
                        json_get_bool(cutover->ledger->status, "retentionPaused", false));
 }
@@ -446,6 +467,12 @@ enum task run_confirm(struct cutover *cutover)
 
 enum task run_switch_over(struct cutover *cutover)
 {
+    ASSERT(attempt_is_open(cutover) && is_verified(cutover));
+    // Apache's whole commit log was in its queues, or a raftmq source's deletions are repeated.
+    ASSERT(cutover->context->apache
+               ? cutover->position >= 0
+               : cutover->fronts.state == FRONTS_TRIMMING &&
+                     cutover->fronts.trimmed == json_array_size(cutover->fronts.trims));
     step_reach(cutover, MIRROR_SWITCHING); // follow_phase() enters the next state.
     return TASK_WORKING;
 }

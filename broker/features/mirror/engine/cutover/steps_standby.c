@@ -200,6 +200,8 @@ enum task run_settle(struct cutover *cutover)
         return step_advance_by(
             cutover, cutover->promoting ? TASK_DONE : step_check_raftmq_fence(cutover, HELD_BY_US));
     default:
+        // This phase is final, and the members cannot take over without the decision.
+        ASSERT(follower_decision(context) != NULL || attempt_is_malformed(cutover));
         step_reach(cutover, MIRROR_TAKING_OVER); // follow_phase() enters the next state.
         return TASK_WORKING;
     }
@@ -219,6 +221,8 @@ static void tell(struct cutover *cutover, struct pump *pump, enum standby_action
     char what[48];
     struct copy_state copy;
     struct slice text;
+    // A member gives up its data only for a prepared copy, and after a majority has prepared.
+    ASSERT(action != STANDBY_SWITCH || (cutover->stage > 0 && is_ready(pump, NULL)));
     if ((pump->errand.state == CALL_IDLE && context->now_ms < pump->errand_ms) ||
         !pump_errand(pump, action, &copy, &text)) {
         return;
