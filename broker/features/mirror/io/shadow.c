@@ -146,6 +146,7 @@ enum status shadow_open(struct shadow *shadow)
     }
     enum status status = STATUS_OK;
     if (exists(shadow, "standby-seed/whole")) {
+        ASSERT(shadow->held.log == NULL && shadow->seed.log == NULL);
         status = on_disk(shadow, replace(shadow->directory, "standby-seed", "standby"));
     }
     if (status == STATUS_OK && exists(shadow, "standby")) {
@@ -218,6 +219,7 @@ static enum status finish_seed(struct shadow *shadow)
         machine_applied_index(seed->state.machine) > seed->head.index) {
         return STATUS_OK;
     }
+    ASSERT(shadow->stage <= COPY_HELD); // A copy that is prepared for a takeover is never replaced.
     enum status status = make_seed_whole(shadow);
     if (status != STATUS_OK) {
         return after_seed(shadow, status);
@@ -312,6 +314,7 @@ static enum status end_log(struct shadow *shadow, uint64_t index, const struct t
         replica_import_extent(held->log).last < index) {
         return object_fail(call, STATUS_CORRUPT, "an interrupted preparation cannot be repeated");
     }
+    ASSERT(shadow->stage == COPY_HELD || shadow->stage == COPY_ENDING);
     replica_import_set_members(held->log, shadow->place.log.members,
                                shadow->place.log.member_count);
     enum status status = import_explain(call, replica_import_truncate(held->log, index));

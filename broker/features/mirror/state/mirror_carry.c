@@ -84,6 +84,7 @@ enum status carry_pop(struct machine *machine, const struct operation *carry,
 {
     (void)carry;
     if (record->kind == MIRROR_POPS_CLEAR) {
+        ASSERT(mirror_phase_follows(machine->mirror->phase));
         popped_drop_all(machine);
         machine->mirror->pops = 0;
         return STATUS_OK;
@@ -102,6 +103,7 @@ enum status carry_pop(struct machine *machine, const struct operation *carry,
 
 static void withdraw(struct machine *machine, uint64_t key, const struct carried *carried)
 {
+    ASSERT(mirror_phase_follows(machine->mirror->phase));
     if (carried->kind == MIRROR_HALF) {
         transaction_withdraw(machine, carried->position);
     } else {

@@ -112,6 +112,8 @@ static bool continues(const struct operation_mirror *import, const struct queue 
 
 static void jump(struct machine *machine, struct queue *queue, int64_t offset, bool begun)
 {
+    // This drops the queue's messages, so the group must not be serving them.
+    ASSERT(mirror_phase_follows(machine->mirror->phase) && offset > queue->offset_next);
     if (begun) {
         machine->mirror->gaps++;
         machine->mirror->gap_messages += (uint64_t)(offset - queue->offset_next);

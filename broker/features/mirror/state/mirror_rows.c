@@ -347,6 +347,8 @@ enum status carried_next(struct paged_walk *walk, struct carried_place *out)
 
 void mirror_rows_delete(struct machine *machine)
 {
+    // The rows belong to a mirror that has just finished, or that a new one has just replaced.
+    ASSERT(machine->mirror->phase == MIRROR_FINISHED || machine->mirror->phase == MIRROR_COPYING);
     const enum key_family families[] = {KEY_CARRIED, KEY_MIRRORED_QUEUE};
     for (size_t i = 0; i < sizeof families / sizeof families[0]; i++) {
         struct key from = key_family_first(families[i]);
