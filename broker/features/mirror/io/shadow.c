@@ -76,13 +76,10 @@ enum status shadow_drop_seed(struct shadow *shadow)
     return on_disk(shadow, tree_remove(path_of(shadow->directory, "standby-seed").text));
 }
 
-/* Handles the result of an operation on the complete copy. A serious error closes it, and a corrupt
- * copy is quarantined, so that another member or the source supplies a new one. */
-static enum status after_held(struct shadow *shadow, enum status status)
+/* Closes the complete copy after an error. A corrupt copy is also quarantined, so that another
+ * member or the source supplies a new one. */
+static enum status fail_held(struct shadow *shadow, enum status status)
 {
-    if (status == STATUS_OK || status == STATUS_MALFORMED || status == STATUS_NOT_SUPPORTED) {
-        return status;
-    }
     shadow_close(shadow);
     if (status == STATUS_CORRUPT &&
         replace(shadow->directory, "standby", "standby-damaged") == STATUS_OK) {
@@ -90,6 +87,15 @@ static enum status after_held(struct shadow *shadow, enum status status)
                   "directory=%s/standby-damaged; %s", shadow->directory, shadow->place.call.error);
     }
     return status;
+}
+
+/* Handles the result of an operation on the complete copy. Rejected input leaves the copy open. */
+static enum status after_held(struct shadow *shadow, enum status status)
+{
+    if (status == STATUS_OK || status == STATUS_MALFORMED || status == STATUS_NOT_SUPPORTED) {
+        return status;
+    }
+    return fail_held(shadow, status);
 }
 
 static enum status after_seed(struct shadow *shadow, enum status status)
@@ -358,7 +364,8 @@ enum status shadow_prepare(struct shadow *shadow, uint64_t index, const struct t
     }
     enum status status = prepare_held(shadow, index, takeover);
     shadow->stage = COPY_READY;
-    return after_held(shadow, status);
+    // After any error, only the marks on disk say how far the preparation got.
+    return status == STATUS_OK ? STATUS_OK : fail_held(shadow, status);
 }
 
 bool shadow_is_ready(const char *directory)
