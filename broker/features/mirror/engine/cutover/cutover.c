@@ -48,7 +48,7 @@ json_t *attempt_notes(const struct cutover *cutover)
 
 void attempt_note(struct cutover *cutover, const char *key, int64_t value)
 {
-    if (attempt_notes(cutover) == NULL) {
+    if (!json_is_object(attempt_notes(cutover))) {
         json_object_set_new(cutover->context->notes, "cutover", json_object());
     }
     json_object_set_new(attempt_notes(cutover), key, json_integer(value));
@@ -75,11 +75,6 @@ bool attempt_is_open(const struct cutover *cutover)
 {
     enum mirror_phase phase = cutover->context->phase;
     return mirror_phase_is_passive(phase) && phase != MIRROR_ABORTING && phase < MIRROR_PROMOTING;
-}
-
-bool attempt_is_malformed(const struct cutover *cutover)
-{
-    return attempt_notes(cutover) != NULL && !json_is_object(attempt_notes(cutover));
 }
 
 int64_t attempt_wall_ms(const struct cutover *cutover)

@@ -18,9 +18,6 @@ bool attempt_has_fenced(const struct cutover *cutover);
 bool attempt_has_claimed(const struct cutover *cutover);
 /* Whether the logged phase is before the switch, and shows neither an abort nor a promotion. */
 bool attempt_is_open(const struct cutover *cutover);
-/* Whether "cutover" in the notes is not an object, so that attempt_note() records nothing. Only a
- * client's MIRROR_STEP can cause that, so assertions about the notes must allow for it. */
-bool attempt_is_malformed(const struct cutover *cutover);
 /* Whether this attempt must still claim the source (steps_claim.c) before it may stop its
  * writes. */
 bool attempt_lacks_claim(const struct cutover *cutover);

@@ -291,7 +291,7 @@ enum task run_stop(struct cutover *cutover)
     }
     // The log knows of the fence before the source does, so that any later leader can lift it.
     ASSERT(attempt_is_open(cutover));
-    ASSERT(attempt_has_fenced(cutover) || attempt_is_malformed(cutover));
+    ASSERT(attempt_has_fenced(cutover));
     if (context->apache && cutover->stage == 0) {
         cutover->wait_until_ms = context->now_ms + DECISIONS_MS;
         return step_advance_by(cutover, fence_step(&cutover->fence, context, GOAL_CLOSE, true));

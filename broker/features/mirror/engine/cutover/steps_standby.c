@@ -201,7 +201,7 @@ enum task run_settle(struct cutover *cutover)
             cutover, cutover->promoting ? TASK_DONE : step_check_raftmq_fence(cutover, HELD_BY_US));
     default:
         // This phase is final, and the members cannot take over without the decision.
-        ASSERT(follower_decision(context) != NULL || attempt_is_malformed(cutover));
+        ASSERT(follower_decision(context) != NULL);
         step_reach(cutover, MIRROR_TAKING_OVER); // follow_phase() enters the next state.
         return TASK_WORKING;
     }
