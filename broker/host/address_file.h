@@ -1,4 +1,5 @@
-/* A node's address book, <storePathRootDir>/raftmq.addresses. Blocking; one thread at a time. */
+/* Reads and writes <storePathRootDir>/raftmq.addresses, in which a node remembers its last `nodes`
+ * setting (rules/address_book.h). Blocking; one thread at a time. */
 #ifndef BROKER_HOST_ADDRESS_FILE_H
 #define BROKER_HOST_ADDRESS_FILE_H
 
@@ -6,14 +7,14 @@
 
 #define ADDRESS_FILE "raftmq.addresses"
 
-/* Reads the book, brings it up to date with `nodes` and writes it back. Without a topology in
- * `stored`, it begins a new one and writes nothing. A failure of the file is only logged.
- * Errors (logged): STATUS_REFUSED  `nodes` lacks a member (address_book_find_unlisted()). */
+/* Reads the address book, brings it up to date with the `nodes` setting and writes it back. If
+ * `stored` is NULL, begins a new book and writes nothing. File errors are only logged. Errors
+ * (logged): STATUS_REFUSED if `nodes` lacks a member (address_book_find_unlisted()). */
 WARN_UNUSED enum status address_file_open(const struct settings *settings,
                                           const struct topology *stored, const struct log *log,
                                           struct address_book *book);
 
-/* Durable and atomic. A failure is logged. */
+/* Writes the address book durably and atomically. A failure is logged. */
 void address_file_store(const struct settings *settings, const struct address_book *book,
                         const struct log *log);
 

@@ -10,9 +10,10 @@
 
 #ifdef __GLIBC__
 
-/* What one thread takes and another gives back stays in the arena of the first: with an arena for
- * each of the pool's threads, as glibc would have it, a node under load grows to several times what
- * it uses (docs/performance.md). One for each turn that can run at once, and one, is no slower. */
+/* Limits malloc arenas to the number of loops that can run at once, plus one, which is no slower.
+ * Memory that one thread allocates and another frees stays in the first one's arena. With glibc's
+ * default of an arena per thread, a busy node grows to several times what it uses
+ * (docs/performance.md). */
 static void limit_arenas(size_t groups)
 {
     size_t cores = uv_available_parallelism();
@@ -27,8 +28,9 @@ static bool operator_tunes_trimming(void)
            getenv("MALLOC_MMAP_THRESHOLD_") != NULL || getenv("MALLOC_TOP_PAD_") != NULL;
 }
 
-/* Each checkpoint takes and frees three buffers of about its size. If the kernel got them back, the
- * next one would pay a fault for each page. */
+/* Makes malloc keep enough free memory for a checkpoint, which allocates and frees three buffers of
+ * about its size. If the kernel got them back, the next checkpoint would pay a fault for each
+ * page. */
 static void keep_for_checkpoints(size_t checkpoint_size)
 {
     enum { BUFFERS = 3, KEPT_MIN = 8 * 1024 * 1024 };
@@ -48,8 +50,9 @@ void allocator_tune(const struct settings *settings)
     keep_for_checkpoints(memory_budget_share(budget, settings->memory_size, groups).checkpoint);
 }
 
-/* glibc by itself returns only the end of an arena. Caches move between arenas as their blocks are
- * replaced, so over hours each arena would stay at the most that it ever held. */
+/* Returns free pages inside the malloc arenas to the kernel; glibc by itself returns only an
+ * arena's end. Caches move between arenas as their blocks are replaced, so over hours each arena
+ * would stay at its peak size. */
 static void release_holes(void)
 {
     if (!operator_tunes_trimming()) {

@@ -1,4 +1,4 @@
-/* Fits glibc's allocator to a node. Other C libraries are left as they are, and so is whatever the
+/* Tunes glibc's allocator for a node. Other C libraries are left alone, and so is whatever the
  * operator has set in the environment. Main thread. */
 #ifndef BROKER_HOST_ALLOCATOR_H
 #define BROKER_HOST_ALLOCATOR_H
@@ -7,10 +7,10 @@
 
 #include <signal.h>
 
-/* Before any other thread starts. */
+/* Call before any other thread starts. */
 void allocator_tune(const struct settings *settings);
-/* Returns the next of these blocked signals. Meanwhile it gives free memory back to the kernel once
- * a minute, during which other threads may wait for their arena. */
+/* Waits for one of these blocked signals, and returns it. Meanwhile it gives free memory back to
+ * the kernel once a minute, which may make other threads wait for their malloc arena. */
 int allocator_await_signal(const sigset_t *signals);
 
 #endif

@@ -1,5 +1,5 @@
-/* What a group publishes for monitoring. Its loop swaps fresh copies into the feed and takes no
- * lock, so neither the loop nor a reader ever waits for the other. */
+/* The feed through which a group publishes its metrics to other threads. The group's loop swaps in
+ * fresh copies and takes no lock, so neither the loop nor a reader ever waits for the other. */
 #ifndef BROKER_HOST_GROUP_FEED_H
 #define BROKER_HOST_GROUP_FEED_H
 
@@ -10,18 +10,20 @@
 #include "broker/features/tiering/tiering.h"
 #include "raft-glue/replica_host.h"
 
-/* Published at every tick, and once on closing. */
+/* A snapshot of one replica's metrics. Published at every tick, and once on closing. */
 struct group_sample {
-    uint64_t time_ms;    /* Monotonic. */
-    const char *unready; /* Static text; NULL if the replica can serve clients. */
-    bool open;           /* If false, everything below but disk_full is zero. */
+    uint64_t time_ms; /* Monotonic time of the snapshot. */
+    /* Why the replica cannot serve clients, as a static text; NULL if it can. */
+    const char *unready;
+    /* Whether the replica is open. If not, all members below except disk_full are zero. */
+    bool open;
     struct replica_view view;
     struct machine_counters machine;
     struct broker_counters broker;
     struct early_deletion early;
     struct latency commit_latency;
     uint64_t elections;
-    uint64_t oldest_pending_ms; /* An age. */
+    uint64_t oldest_pending_ms; /* The age of the oldest pending transaction. */
     uint64_t contradicted;
     uint64_t topics;
     uint64_t consumer_groups;
@@ -50,30 +52,33 @@ struct group_sample {
     bool retention_paused;
     bool name_taken;
     bool drained;
-    uint64_t certificate_expiry_ms; /* Since the epoch; 0: there is no certificate file. */
+    uint64_t certificate_expiry_ms; /* Unix time; 0 if there is no certificate file. */
 };
 
-/* Published about once a second. Read each table with series_next(). */
+/* A group's tables of labeled metrics, published about once a second. Read each with
+ * series_next(). */
 struct group_series {
     struct buf tables[METER_COUNT];
 };
 
-/* Whoever exchanges a pointer out of the feed owns it. NULL means that nothing is new. */
+/* The mailbox between a group and the readers of its metrics. A thread that exchanges a pointer out
+ * of it owns the object. NULL means that nothing is new. */
 struct group_feed {
-    struct group_sample *_Atomic sample; /* free() */
-    struct group_series *_Atomic series; /* group_series_free() */
-    /* What the readers took last, under their own lock. */
+    struct group_sample *_Atomic sample; /* Release with free(). */
+    struct group_series *_Atomic series; /* Release with group_series_free(). */
+    /* The sample and series that the readers took last. Guarded by the readers' own lock. */
     struct group_sample *read_sample;
     struct group_series *read_series;
     _Atomic size_t references;
 };
 
-/* A new feed has one reference. NULL is harmless. Any thread. */
+/* Feeds are reference-counted, and a new one has one reference. Hold and release accept NULL. Any
+ * thread. */
 struct group_feed *group_feed_new(void);
 struct group_feed *group_feed_hold(struct group_feed *feed);
 void group_feed_release(struct group_feed *feed);
 
-/* NULL is harmless. Any thread. */
+/* Accepts NULL. Any thread. */
 void group_series_free(struct group_series *series);
 
 #endif

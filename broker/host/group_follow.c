@@ -1,4 +1,5 @@
-/* A group follows its node's view: the topology, its members, and its share of the node. */
+/* Keeps a running group in step with its node's latest view (node_view.h): the topology, the
+ * group's members, and its share of the node's memory. */
 #include "broker/host/group_internal.h"
 #include "broker/machine/paged/paged.h"
 
@@ -15,7 +16,8 @@ static void adopt(struct group_settings *own, const struct group_settings *plann
     own->checkpoint_size = planned->checkpoint_size;
 }
 
-/* Two members that have both moved find each other only through the record. */
+/* Passes the members' addresses from the topology to the replica. Two members that have both
+ * changed address can find each other only this way. */
 static void suggest_addresses(const struct group_host *host)
 {
     const struct topology *topology = host->view->topology;
@@ -49,7 +51,7 @@ void group_follow_view(struct group_host *host, bool open)
     host->data.recorded = recorded == NULL ? (struct lineage){0} : recorded->lineage;
     host->data.members_recorded = recorded != NULL && node_set_count(&recorded->replicas) > 0;
     size_t log_cache_size = host->group->log_cache_size;
-    // A replica that has left the plan keeps what it had until it has stopped.
+    // A replica that the node should no longer run keeps its old settings until it has stopped.
     const struct planned_replica *planned =
         replica_plan_find(&host->view->plan, name_slice(&host->group->name));
     if (planned != NULL && planned->problem[0] == '\0') {

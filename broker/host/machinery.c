@@ -11,7 +11,7 @@ struct machinery {
     struct loop_pool *pool;
     uv_sem_t ended;
 
-    uv_loop_t loop; /* Of the shared connections. */
+    uv_loop_t loop; /* The loop that runs the shared connections. */
     struct loop_seat *seat;
     uv_async_t stop;
     struct group_tls tls;

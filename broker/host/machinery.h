@@ -11,13 +11,14 @@ struct machinery;
 struct node_calls;
 struct shared_links;
 
-/* Borrows both for life. Errors: as group_tls_open(); *out is to be stopped all the same. */
+/* Borrows `settings` and `log` for its lifetime. Errors: those of group_tls_open(); *out must be
+ * stopped even then. */
 WARN_UNUSED enum status machinery_start(const struct settings *settings, const struct log *log,
                                         struct machinery **out);
-/* After the last group has been joined. */
+/* Call after the last group has been joined. */
 void machinery_stop(struct machinery *machinery);
 
-/* Any thread. */
+/* These three accessors may be called from any thread. */
 struct loop_pool *machinery_pool(const struct machinery *machinery);
 struct shared_links *machinery_links(const struct machinery *machinery);
 struct node_calls *machinery_calls(const struct machinery *machinery);

@@ -17,9 +17,11 @@
 enum {
     BACKOFF_MIN_MS = 1000,
     BACKOFF_MAX_MS = LIMITS_PICK(16, 2) * 1000,
-    /* A replica that has waited this long for other nodes has got past its last failure. */
+    /* A restarted replica that has run this long, even if it still waits for other nodes, no longer
+     * reports its last failure. */
     PROBATION_MS = 3000,
-    CONFIRMATION_MS = 3000, /* How long one counts. */
+    /* How long the cluster record's permission to delete former replicas stays valid. */
+    CONFIRMATION_MS = 3000,
 };
 
 enum slot_state { SLOT_IDLE, SLOT_RUNNING, SLOT_STOPPING };
@@ -30,31 +32,35 @@ static const struct state_rule slot_rules[] = {
     [SLOT_STOPPING] = {"stopping", STATE_BIT(SLOT_IDLE)},
 };
 
-/* A replica that is planned or still runs. */
+/* A replica that the node should run, or that still runs. */
 struct slot {
     struct list link;
     struct name name;
     enum slot_state state;
     struct group_host *host; /* NULL while idle. */
     struct group_feed *feed;
-    struct node_set members; /* With which it was started. */
-    bool required;           /* The node does not run without it. */
+    struct node_set members; /* The members with which the replica was started. */
+    bool required;           /* The node fails to start if this replica does. */
     uint64_t started_ms;
     uint64_t retry_ms;
-    uint64_t backoff_ms; /* 0: its last start has not failed. */
+    uint64_t backoff_ms; /* 0 if the replica's last start has not failed. */
     char problem[PROBLEM_SIZE];
 };
 
 struct removal {
     enum { REMOVAL_DUE, REMOVAL_WORKING, REMOVAL_DONE } state;
     uv_work_t work;
-    struct name group; /* Empty: what a crash has left. */
+    /* The group whose data is being removed; empty while finishing a deletion that a crash
+     * interrupted. */
+    struct name group;
     struct topology_group recorded;
     struct departure departure;
     bool quarantined;
-    bool kept[TOPOLOGY_GROUPS_MAX]; /* By the group's place in the topology. */
+    /* Whether the cluster record wants the data kept, by the group's index in the topology. */
+    bool kept[TOPOLOGY_GROUPS_MAX];
     uint64_t confirmed_until_ms;
-    bool doubts; /* Some data is kept for want of a confirmation. */
+    /* Some former replica is kept because the cluster record has not confirmed its deletion. */
+    bool doubts;
     enum status status;
     uint64_t retry_ms;
     char problem[PROBLEM_SIZE];
@@ -63,10 +69,11 @@ struct removal {
 struct node_replicas {
     struct node_replicas_options options;
     struct node_view *view;
-    uv_mutex_t lock; /* For changes of `slots` and their hosts, and for other threads' reads. */
+    uv_mutex_t lock; /* Held to change `slots` or their hosts, and by other threads to read them. */
     struct list slots;
     struct removal removal;
-    /* For departure_of(), by the group's place in the topology. */
+    /* By the group's index in the topology: the result of departure_impending() just before this
+     * node left that group. */
     unsigned impending[TOPOLOGY_GROUPS_MAX];
     uint64_t revision;
     bool booted;
@@ -144,7 +151,8 @@ static void budget_descriptors(const struct node_replicas *replicas, size_t host
     }
 }
 
-/* A group that is configured and does not run would otherwise puzzle the operator. */
+/* Logs each configured group that has been retired or moved away, whose absence would otherwise
+ * puzzle the operator. */
 static void tell_ended_groups(const struct node_replicas *replicas, const struct node_view *view)
 {
     const struct settings *settings = replicas->options.settings;
@@ -217,8 +225,9 @@ static void retry_later(struct slot *slot, uint64_t now)
     slot->retry_ms = now + slot->backoff_ms;
 }
 
-/* What keeps an optional replica from starting, so that the operator gets the reason and a replica
- * that cannot listen does not join its group first. False if there is nothing. */
+/* Checks file descriptors and ports before an optional replica starts. The operator then gets the
+ * reason, and a replica that cannot listen does not join its group first. Returns true, with
+ * `problem` set, if it cannot start. */
 static bool find_obstacle(const struct node_replicas *replicas, const struct group_settings *group,
                           char problem[PROBLEM_SIZE])
 {
@@ -293,7 +302,8 @@ static void watch(struct node_replicas *replicas, struct slot *slot,
     bool opened = group_host_opened(slot->host);
     bool wanted = planned != NULL && planned->problem[0] == '\0';
     if (wanted && !opened) {
-        // It may be waiting for a node that the group has given up.
+        // Restart a replica that has not opened if its members have changed: it may be waiting for
+        // a node that the group has dropped.
         struct node_set members = members_of(&planned->group);
         wanted = node_set_equals(&members, &slot->members);
     }
@@ -317,7 +327,8 @@ static void drop(struct node_replicas *replicas, struct slot *slot)
     free(slot);
 }
 
-/* True if it is stopping. May free the slot. */
+/* Starts or stops one replica as the plan requires. Returns true if it is stopping. May free the
+ * slot. */
 static bool tend(struct node_replicas *replicas, struct slot *slot, uint64_t now)
 {
     const struct removal *removal = &replicas->removal;
@@ -459,7 +470,9 @@ static void remove_next(struct node_replicas *replicas, uint64_t now)
         struct departure departure =
             departure_of(topology, group, settings->node_id, replicas->impending[i]);
         bool confirmed = now < removal->confirmed_until_ms && !removal->kept[i];
-        // A topology that has passed through release 0.3 may lack what the record's has.
+        // A retired group is removed without the cluster record's confirmation only if this node's
+        // departure is on record or was witnessed. A topology that has passed through release 0.3
+        // may lack departures that the record has.
         bool noted = departure.proof != DEPARTURE_UNKNOWN && departure.proof != DEPARTURE_INFERRED;
         if (confirmed || (noted && group->state == GROUP_RETIRED)) {
             removal->recorded = *group;
@@ -468,7 +481,8 @@ static void remove_next(struct node_replicas *replicas, uint64_t now)
             return;
         }
         kept = group->name.text;
-        // A move goes on once the node reports the revision, and needs an empty directory.
+        // Do not report the revision as complete if a move to this node awaits it: the move would
+        // then go on, and it needs an empty directory.
         waits |= departure_makes_way(topology, group->number, settings->node_id);
     }
     if (kept != NULL && !removal->doubts) {

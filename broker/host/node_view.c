@@ -6,10 +6,10 @@
 #include <stdlib.h>
 
 struct node_board {
-    uv_mutex_t lock; /* So that the newest view lives until a reader has counted itself. */
+    uv_mutex_t lock; /* Keeps the newest view alive while a reader takes its reference. */
     struct node_view *_Atomic newest;
     bool monitored;
-    struct record_obstacle obstacle; /* Under the lock. */
+    struct record_obstacle obstacle; /* Guarded by `lock`. */
     struct node_signals signals;
 };
 

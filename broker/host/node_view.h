@@ -1,5 +1,6 @@
-/* What a node knows of its cluster and runs of it, as immutable snapshots. The steward posts them
- * on a board, and the groups, the gateway and the HTTP threads take them from there. Any thread. */
+/* A view is an immutable snapshot of the topology that a node knows and the replicas that it should
+ * run. The steward posts each new view on a shared "board", from which the groups, the gateway and
+ * the HTTP threads take it. Any thread. */
 #ifndef BROKER_HOST_NODE_VIEW_H
 #define BROKER_HOST_NODE_VIEW_H
 
@@ -9,30 +10,35 @@ struct group_feed;
 
 struct node_view {
     _Atomic size_t references;
-    struct topology *topology;              /* Owned; NULL: the node has none. */
-    struct group_feed *feeds[REPLICAS_MAX]; /* Of plan.replicas, held; NULL: there is none. */
+    struct topology *topology; /* Owned; NULL if the node has no topology. */
+    /* A reference to the metrics feed of each of plan.replicas; NULL if it has none. */
+    struct group_feed *feeds[REPLICAS_MAX];
     struct replica_plan plan;
 };
 
 /* Takes the topology, which may be NULL. The view has no feeds and one reference. */
 struct node_view *node_view_new(const struct settings *settings, struct topology *topology);
-/* NULL is harmless. */
+/* Accepts NULL. */
 void node_view_release(struct node_view *view);
 
-/* How the steward fares, for metrics; and whether the mirror engine has work. */
+/* Flags and counters that a node's threads pass to each other, such as the steward's health for
+ * metrics, and whether the mirror engine has work. */
 struct node_signals {
     _Atomic bool record_reachable;
     _Atomic bool has_problem;
-    /* Monotonic. Until then, a trim of some group waits for disk space for its checkpoint. */
+    /* Monotonic time until which some group's log trim is waiting for disk space for its
+     * checkpoint. */
     _Atomic uint64_t trim_starves_until_ms;
     _Atomic bool id_taken; /* A group has found that another running node has this nodeId. */
-    _Atomic uint64_t successor_id; /* Of a record that was restored without this node; 0: none. */
-    _Atomic uint64_t mirror_ticks; /* Rises while a group leads and has a mirror. */
+    /* The id of a restored cluster that replaces this node's and does not include it; 0 if none. */
+    _Atomic uint64_t successor_id;
+    _Atomic uint64_t mirror_ticks; /* Rises while this node leads a group that has a mirror. */
 };
 
 struct node_board;
 
-/* Its first view has the configured replicas. `monitored`: somebody reads the feeds. */
+/* The board's first view has the configured replicas. `monitored` says whether anything reads the
+ * groups' metrics feeds. */
 struct node_board *node_board_new(const struct settings *settings, bool monitored);
 void node_board_free(struct node_board *board);
 bool node_board_monitored(const struct node_board *board);
@@ -40,17 +46,19 @@ struct node_signals *node_board_signals(struct node_board *board);
 
 /* Why a node that should have a cluster record has none. */
 struct record_obstacle {
-    const char *kind; /* Static: "neighbour", "fault" or "silence"; NULL: there is none. */
+    /* A static text: "neighbour", "fault" or "silence"; NULL if there is no obstacle. */
+    const char *kind;
     char text[PROBLEM_SIZE];
 };
 void node_board_set_obstacle(struct node_board *board, const struct record_obstacle *obstacle);
 struct record_obstacle node_board_obstacle(struct node_board *board);
 
-/* Takes one reference. The view must not change afterwards. */
+/* Makes `view` the newest, and takes over one reference to it. The view must not change
+ * afterwards. */
 void node_board_post(struct node_board *board, struct node_view *view);
 
-/* Replace *held, which may be NULL, by the newest view. False if it is that already, which takes
- * no lock. The caller releases the last one. */
+/* Replaces *held, which may be NULL, by the newest view. Returns false, without taking a lock, if
+ * it is the newest already. The caller releases the last view that it holds. */
 bool node_board_follow(struct node_board *board, struct node_view **held);
 
 #endif

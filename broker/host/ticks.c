@@ -7,13 +7,15 @@ enum { DOZE_AFTER_MS = LIMITS_PICK(2000, 100), DOZING_TICK_MS = 4 * BROKER_TICK_
 static uint64_t activity(const struct group_host *host)
 {
     const struct broker *broker = &host->broker;
-    // Every node reports to the metadata group each second.
+    // The metadata group's requests do not count as activity, because every node reports to it each
+    // second.
     uint64_t requests = host->group->metadata ? 0 : broker->counters.requests;
     return requests + machine_applied_index(broker->machine) + (broker->state.term << 32) +
            (broker->state.leader_id << 48);
 }
 
-/* A leader sees to these when their time comes, and clients notice if it is late. */
+/* Whether the group has timed work, such as delayed messages or check-backs. Clients would notice
+ * if a leader did that late. */
 static bool has_deadlines(const struct broker *broker)
 {
     struct machine_counters counters;
@@ -25,8 +27,9 @@ static bool has_deadlines(const struct broker *broker)
            (phase != MIRROR_NONE && phase != MIRROR_FINISHED);
 }
 
-/* The watches of the disk and the store count ticks, so nothing may be waiting for either. The
- * store's scrub takes a step a tick, and would fall short of its rate. */
+/* Whether the group may skip ticks. It may not while anything waits for the disk or the store,
+ * because their stalls are measured in ticks. Nor while the store's scrub is due, which takes one
+ * step per tick and would fall short of its rate. */
 static bool is_at_rest(const struct group_host *host)
 {
     struct replica_view view;

@@ -1,6 +1,5 @@
-/* When a group's next tick is due. All groups tick at the same moments, so that one wake-up serves
- * them, and an idle one dozes: it leaves most of them out, and sends fewer heartbeats. Loop thread
- * only. */
+/* Schedules a group's ticks. All groups tick at the same moments, so that one wake-up serves them
+ * all. An idle group "dozes": it skips most ticks, and sends fewer heartbeats. Loop thread only. */
 #ifndef BROKER_HOST_TICKS_H
 #define BROKER_HOST_TICKS_H
 
@@ -13,20 +12,22 @@ struct ticks {
     uv_timer_t timer;
     uv_timer_cb on_tick;
     bool dozes;
-    uint64_t activity;  /* Changes with each request, entry and leader. */
-    uint64_t active_ms; /* Loop time of the last tick that saw a change. */
+    uint64_t activity;  /* A value that changes with each request, applied entry and new leader. */
+    uint64_t active_ms; /* Loop time of the last tick at which `activity` had changed. */
 };
 
-/* The timer's data is the host. The caller closes it. */
+/* Starts the tick timer, whose `data` is the host. The caller closes the timer. */
 void ticks_start(struct group_host *host, uv_timer_cb on_tick);
 
-/* Call it in each tick. */
+/* Schedules the next tick, later if the group is idle. Call in each tick. */
 void ticks_await_next(struct group_host *host);
 
-/* Call it in each tick of an open group, after it has followed its node's view. */
+/* Sets the heartbeat interval, which is longer while the group is idle. Call in each tick of an
+ * open group, after group_follow_view(). */
 void ticks_pace_heartbeats(struct group_host *host);
 
-/* Call it at the end of each turn: a group that has had something to do stops dozing. */
+/* Call at the end of each loop iteration. An idle group that has had work returns to the normal
+ * tick rate. */
 void ticks_turn_end(struct group_host *host);
 
 #endif

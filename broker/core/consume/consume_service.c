@@ -45,7 +45,8 @@ static void on_stop(struct broker *broker)
 
 static void on_close(struct broker *broker)
 {
-    pops_close(&broker->consume->pops); // Those under way have ended with their operations.
+    // Pops that had proposed an operation have already ended, along with that operation.
+    pops_close(&broker->consume->pops);
 }
 
 const struct service consume_service = {on_open, on_turn,   NULL,    on_tick, NULL,

@@ -1,4 +1,7 @@
-/* Pulls, pops, offsets and locks: their soft state. Loop thread only. */
+/* Serves consumers: pulls, pops, offsets and queue locks. A pull only reads. Whatever must survive
+ * a failover, such as a pop, an offset or a lock, is proposed as an operation. This service holds
+ * the rest, which is not replicated, such as the requests that wait for messages. Loop thread
+ * only. */
 #ifndef BROKER_CORE_CONSUME_CONSUME_SERVICE_H
 #define BROKER_CORE_CONSUME_CONSUME_SERVICE_H
 
@@ -13,7 +16,7 @@ struct consume_state {
     struct pops pops;
     struct subscription_inquiries inquiries;
     enum pop_sweep pop_sweep;
-    uint64_t readers_look_ms; /* Monotonic; see untracked_readers.h. */
+    uint64_t readers_look_ms; /* Monotonic time of the next check by untracked_readers_tick(). */
 };
 
 extern const struct service consume_service;

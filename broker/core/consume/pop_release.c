@@ -2,7 +2,7 @@
 
 #include "broker/machine/state/feature.h"
 
-enum { OPERATION_SIZE_ABOUT = 96 /* Without names. */ };
+enum { OPERATION_SIZE_ABOUT = 96 /* In bytes, excluding the group and topic names. */ };
 
 enum status pop_release(struct broker *broker, const struct operation_release *release,
                         const struct waiter *waiter)

@@ -1,6 +1,6 @@
 #include "broker/core/consume/pop_subscribe.h"
 
-enum { OPERATION_SIZE_ABOUT = 64 /* Without names. */ };
+enum { OPERATION_SIZE_ABOUT = 64 /* In bytes, excluding the group and topic names. */ };
 
 bool pop_lacks_offsets(const struct broker *broker, const struct pop *pop)
 {
@@ -11,7 +11,8 @@ bool pop_lacks_offsets(const struct broker *broker, const struct pop *pop)
 
 bool pop_subscribe(struct broker *broker, const struct pop *pop, const struct waiter *waiter)
 {
-    // A POP from nowhere that takes nothing: apply rejects it if the queue has an offset by then.
+    // This POP takes no message and only sets the first offset. POP_FROM_NOWHERE makes apply reject
+    // it if the queue has an offset by then.
     struct operation_pop operation = {
         .group = name_slice(&pop->group),
         .topic = name_slice(&pop->topic),
@@ -32,7 +33,8 @@ bool pop_subscribe(struct broker *broker, const struct pop *pop, const struct wa
             missing[count++].offset = pop_first_offset(broker, pop, &topic->queues[id]);
         }
     }
-    // All go into one entry: a queue that was left out would count as added later.
+    // All offsets go into one entry. Otherwise a queue could be left without one, and would be
+    // mistaken for a queue that was added after the consumer group subscribed.
     struct buf *entry;
     size_t size = count * (OPERATION_SIZE_ABOUT + operation.group.size + operation.topic.size);
     if (count == 0 || machine_index_status(broker->machine) != STATUS_OK ||

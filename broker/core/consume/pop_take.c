@@ -9,15 +9,17 @@
 
 enum {
     LANE_KEY_MAX = 4 + 1 + 2 * NAME_MAX_SIZE,
-    POP_SIZE_ABOUT = 64 + 9 * POP_OFFSETS_MAX, /* In an entry, without names. */
+    /* Estimated bytes of a POP operation, excluding its names. */
+    POP_SIZE_ABOUT = 64 + 9 * POP_OFFSETS_MAX,
     PARTS_MAX = POP_OFFSETS_MAX,
-    /* No further queue is tried after this many messages were passed over. */
+    /* A pop tries no further queue once it has scanned this many messages. */
     PASSED_MAX = SIEVE_MESSAGES_MAX,
-    /* A client hears of what comes this much after its time; source: isTimeoutTooMuch(). */
+    /* A client is assumed to accept a response until this long after its deadline. Source: Apache's
+     * isTimeoutTooMuch(). */
     LATE_MAX_MS = 500,
 };
 
-/* What the pop takes of one queue. */
+/* The messages that a pop takes from one queue, and its lock on that queue. */
 struct part {
     struct pop_choice choice;
     struct map_node lane;
@@ -32,14 +34,14 @@ struct taking {
     uint32_t queues_tried;
     uint32_t part_count;
     struct part *parts[PARTS_MAX];
-    /* Of the parts so far. */
+    /* Totals over the queues chosen so far. */
     uint32_t messages;
     uint64_t bytes;
     int64_t passed;
     struct promise promise;
-    /* Of apply. */
+    /* The number of proposed POP operations that have no result yet. */
     uint32_t undecided;
-    enum status failure; /* The first one. */
+    enum status failure; /* The first error among the results of the POP operations. */
     uint64_t pop_ms;
     struct pop_batch granted;
 };
@@ -100,7 +102,7 @@ static void fail(struct broker *broker, struct taking *taking, enum status statu
     end(broker, taking, TAKE_ANSWERED);
 }
 
-/* NULL if the topic has been deleted since the first choice. */
+/* The pop's topic, or NULL if it has been deleted since the pop began. */
 static const struct topic *topic_of(const struct broker *broker, const struct taking *taking)
 {
     const struct topic *topic = machine_topic_find(broker->machine, name_slice(&taking->pop.topic));
@@ -137,8 +139,8 @@ static void on_popped(struct broker *broker, const struct waiter *waiter,
     }
 }
 
-/* Would what is taken now be nobody's, because the client has given up? Moving on does no harm, and
- * spares the next pop the work. */
+/* Whether the client has timed out, so that messages taken now would reach nobody. A pop that only
+ * skips messages is never too late: it does no harm, and saves the next pop the work. */
 static bool too_late(const struct broker *broker, const struct taking *taking)
 {
     uint64_t deadline_ms = taking->pop.deadline_ms;
@@ -146,7 +148,8 @@ static bool too_late(const struct broker *broker, const struct taking *taking)
            clock_monotonic_ms(broker->ports->clock) > deadline_ms + LATE_MAX_MS;
 }
 
-/* All parts go into one entry, because a response has one pop time for all its handles. */
+/* Proposes one POP for each chosen queue. All go into one entry, because a response has a single
+ * pop time for all its receipt handles. */
 static void propose_parts(struct broker *broker, struct taking *taking)
 {
     const struct pop *pop = &taking->pop;
@@ -155,7 +158,8 @@ static void propose_parts(struct broker *broker, struct taking *taking)
         end(broker, taking, TAKE_NOTHING);
         return;
     }
-    // Reading for a filter takes time, in which others may have used the room.
+    // Check the connection's capacity again: other responses may have used it up while messages
+    // were read for the filter.
     if (!response_has_room(&broker->channels, pop->to.channel_id, taking->bytes)) {
         end(broker, taking, TAKE_OVERTAKEN);
         return;
@@ -199,7 +203,8 @@ static void on_tags_read(struct broker *broker, void *context, enum status statu
 {
     struct taking *taking = context;
     struct slice rest = slice_of(data, size);
-    // A corrupt message is taken all the same, so that it does not block the others.
+    // If a message is corrupt or missing, skip the tag check and take the batch anyway, so that it
+    // does not block the other messages.
     if (status != STATUS_OK && status != STATUS_CORRUPT && status != STATUS_HISTORY_CORRUPT &&
         status != STATUS_NOT_FOUND) {
         fail(broker, taking, status);
@@ -223,8 +228,9 @@ static void on_tags_read(struct broker *broker, void *context, enum status statu
     propose_parts(broker, taking);
 }
 
-/* New messages were chosen by the hash of their tag. A delivery that the client dropped would come
- * again until it is a dead letter, so the text is compared before they are taken. */
+/* Reads the new messages to compare their tags as text, and then proposes the pop. They were chosen
+ * only by the tag's hash, and a false match, which the client drops, would be redelivered until it
+ * became a dead-letter message. */
 static void propose(struct broker *broker, struct taking *taking)
 {
     struct message_ref refs[POP_OFFSETS_MAX];
@@ -247,14 +253,16 @@ static void propose(struct broker *broker, struct taking *taking)
 
 /* --- Filling ------------------------------------------------------------------------------ */
 
-/* An ordered retry travels alone. A consumer that fails on it again may leave the rest of its
- * batch, which would use up the attempts of other queues' first messages. */
+/* Whether the choice is a retry of an orderly pop, which is never batched with other queues. A
+ * consumer that fails on it again may abandon the rest of its batch, which would use up the
+ * attempts of the other queues' first messages. */
 static bool travels_alone(const struct taking *taking, const struct pop_choice *choice)
 {
     return taking->pop.attempt != POP_UNORDERED && choice->retry;
 }
 
-/* Counts the last part, or drops it if it does not fit. True if a further queue may be tried. */
+/* Adds the last queue's messages to the totals, or drops them if they do not fit in the batch.
+ * Returns true if a further queue may be tried. */
 static bool settle_last_part(struct taking *taking)
 {
     const struct pop_choice *choice = &taking->parts[taking->part_count - 1]->choice;
@@ -289,7 +297,8 @@ static void on_sieved(struct broker *broker, void *context, const struct sieved 
     if (sieved->status == STATUS_OK && queue != NULL) {
         pop_choose_sieved(queue, sieved, choice);
     }
-    // A scan that stopped before the queue's end has done as much work as one pop may cause.
+    // Try another queue only if the filtered scan reached the end of this one. A scan that stopped
+    // earlier has done as much work as one pop may cause.
     if (settle_last_part(taking) && queue != NULL && sieved->offset_next == queue->offset_next) {
         fill(broker, taking);
     } else {
@@ -310,7 +319,8 @@ static void sieve(struct broker *broker, struct taking *taking, const struct pop
     sieve_start(broker, &request, on_sieved, taking);
 }
 
-/* The next queue that adds to the batch. Messages in hand never wait for the store. */
+/* Chooses messages from the next queue that has any for the batch. Returns false rather than wait
+ * for a store read, which would delay the messages already chosen. */
 static bool choose_further(struct broker *broker, struct taking *taking, struct pop_choice *choice)
 {
     const struct topic *topic = topic_of(broker, taking);
@@ -318,7 +328,8 @@ static bool choose_further(struct broker *broker, struct taking *taking, struct 
     struct pop rest = taking->pop;
     rest.messages_max -= taking->messages;
     rest.bytes_max -= (uint32_t)taking->bytes;
-    // Its scan has stopped at history that is still being loaded, and that goes before lower ranks.
+    // With priority queues, stop if the last queue's scan ended in history that is still being
+    // loaded. Those messages must be delivered before any of a lower priority.
     const struct pop_choice *last = &taking->parts[taking->part_count - 1]->choice;
     if (rest.ranked && topic != NULL &&
         last->next < queue_local_first(&topic->queues[last->queue_id])) {
@@ -365,7 +376,8 @@ static void fill(struct broker *broker, struct taking *taking)
     propose(broker, taking);
 }
 
-/* Whatever the result, the pop goes on as after messages that it passed over. */
+/* The move to the dead-letter topic has ended. Whatever its result, the pop continues as if it had
+ * skipped messages. */
 static void on_dead_letter(struct broker *broker, const struct waiter *waiter,
                            const struct operation *operation, const struct operation_result *result)
 {

@@ -10,7 +10,7 @@
 
 enum { SHORT_POLLING_MS = 1000 }; /* Apache's default for shortPollingTimeMills. */
 
-/* A number that is not positive asks for `otherwise`. */
+/* Returns `asked`, or `otherwise` if `asked` is not positive, capped at `max`. */
 static uint32_t at_most(int32_t asked, uint32_t otherwise, uint32_t max)
 {
     return (uint32_t)u64_min(asked > 0 ? (uint32_t)asked : otherwise, max);
@@ -84,8 +84,8 @@ enum status pull_check_readable(struct request *request, const struct topic *top
     return STATUS_OK;
 }
 
-/* For a consumer whose tags are not known. It checks them itself, because brokers compare only
- * hashes. */
+/* Makes a filter that accepts every tag, for a consumer whose tags are not known. That is safe
+ * because consumers check tags themselves: brokers compare only hashes. */
 static enum status match_all_tags(struct broker *broker, struct message_filter **filter)
 {
     struct sql_trouble trouble;
@@ -106,7 +106,8 @@ enum status pull_find_filter(struct broker *broker, struct request *request,
     struct client_group *members =
         channels_group(&broker->channels, MEMBER_CONSUMER, header->group);
     bool by_tags = slice_equals_text(header->expression_type, "TAG");
-    // A load balancer can move a consumer here up to 30 s before its next heartbeat.
+    // Serve a tag consumer that has sent no heartbeat here, because a load balancer can move it to
+    // this node up to 30 s before its next heartbeat.
     if (members == NULL && group_settings_proxied(broker->group) &&
         group->consume_broadcast_enable && by_tags) {
         return match_all_tags(broker, filter);
@@ -126,7 +127,8 @@ enum status pull_find_filter(struct broker *broker, struct request *request,
                             "consumer group %.*s does not subscribe to %.*s",
                             SLICE_ARGS(header->group), SLICE_ARGS(header->topic));
     }
-    // The Java client can skip the heartbeat that announces a new version, and the next takes 30 s.
+    // The pull can name a newer subscription than the broker knows: the Java client can skip the
+    // heartbeat that announces it, and sends the next one after 30 s.
     if (subscription->version < header->expression_version) {
         return by_tags ? match_all_tags(broker, filter) : STATUS_SUBSCRIPTION_STALE;
     }

@@ -1,7 +1,9 @@
-/* The header of a pull, and the checks that every pull passes, whether of a queue or of an LMQ.
+/* The header of a pull, and the checks that every pull must pass, whether it reads a queue or an
+ * LMQ (light message queue).
  *
- * A processor calls these in the order in which they stand here, which is RocketMQ's. A pull
- * commits its offset only after it has passed all of them. Errors have a remark. Loop thread only.
+ * A processor calls these functions in the order of their declarations, which is RocketMQ's. A pull
+ * commits its offset only after it has passed all of them. Errors set a remark for the response.
+ * Loop thread only.
  * Source: PullMessageProcessor, PullMessageRequestHeader, PullSysFlag. */
 #ifndef BROKER_CORE_CONSUME_PULL_CHECK_H
 #define BROKER_CORE_CONSUME_PULL_CHECK_H
@@ -17,7 +19,7 @@ enum {
     PULL_SUBSCRIPTION = 4,
 };
 
-/* Borrows from the request. */
+/* The parsed header of a pull request. Its slices borrow from the request. */
 struct pull_header {
     struct slice group;
     struct slice topic;
@@ -28,28 +30,32 @@ struct pull_header {
     struct slice expression;
     int64_t expression_version;
     struct slice expression_type;
-    /* These three are what the client asked for, within the limits of the settings. */
+    /* The client's limits on messages, bytes and waiting time, capped by the broker's settings. */
     uint32_t messages_max;
     uint32_t bytes_max;
-    uint64_t deadline_ms; /* Monotonic; 0: it does not wait. */
+    uint64_t deadline_ms; /* Monotonic; 0 if the pull does not wait for messages. */
 };
 
-/* Also copies the two names, for a pull that outlives its request. Errors: STATUS_FIELD_MISSING. */
+/* Parses the header. Also copies the names into `group` and `topic`, for a pull that outlives its
+ * request. Errors: STATUS_FIELD_MISSING. */
 WARN_UNUSED enum status pull_header_read(const struct broker *broker, struct request *request,
                                          struct pull_header *header, struct name *group,
                                          struct name *topic);
 
-/* `group` is NULL if it does not exist. Errors: STATUS_GROUP_UNKNOWN, STATUS_NO_PERMISSION. */
+/* Checks that the consumer group exists and may consume. Pass NULL for a group that does not exist.
+ * Errors: STATUS_GROUP_UNKNOWN, STATUS_NO_PERMISSION. */
 WARN_UNUSED enum status pull_check_group(struct request *request, const struct pull_header *header,
                                          const struct group_spec *group);
 
-/* Errors: STATUS_NO_PERMISSION. */
+/* Checks that the topic has read permission. Errors: STATUS_NO_PERMISSION. */
 WARN_UNUSED enum status pull_check_readable(struct request *request, const struct topic *topic);
 
 /* Finds the filter, which comes with the request or was announced by a heartbeat. The caller
- * releases *filter, which stays NULL on an error. Errors: STATUS_NO_PERMISSION  the group may not
- * broadcast; STATUS_SUBSCRIPTION_UNKNOWN, and STATUS_SUBSCRIPTION_STALE without a remark  its
- * heartbeat has not come; STATUS_FILTER_UNKNOWN; those of message_filter_new(). */
+ * releases *filter, which stays NULL on an error. Errors:
+ *   STATUS_NO_PERMISSION         the consumer group may not broadcast
+ *   STATUS_SUBSCRIPTION_UNKNOWN  no heartbeat has announced the subscription
+ *   STATUS_SUBSCRIPTION_STALE    no heartbeat has announced this version; has no remark
+ *   STATUS_FILTER_UNKNOWN, and those of message_filter_new() */
 WARN_UNUSED enum status pull_find_filter(struct broker *broker, struct request *request,
                                          const struct pull_header *header,
                                          const struct group_spec *group,

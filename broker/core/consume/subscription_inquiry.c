@@ -26,7 +26,8 @@ struct inquiry {
     uint64_t channel_id;
     struct name group;
     struct name topic;
-    uint64_t deadline_ms; /* Monotonic; of its pulls. */
+    /* Monotonic time at which the held pulls stop waiting for the consumer. */
+    uint64_t deadline_ms;
 };
 
 static void send_again(struct broker *broker, const struct inquiry *inquiry,
@@ -69,7 +70,8 @@ static void release_pulls(struct broker *broker, struct inquiry *inquiry)
     list_init(&inquiry->pulls);
 }
 
-/* Only the topic of the pull: access control has allowed no other. */
+/* Takes the subscription from the consumer's response. Only the pulled topic is taken, because
+ * access control has checked no other. */
 static void learn(struct broker *broker, const struct inquiry *inquiry, struct slice running_info)
 {
     struct channel *channel = channels_find(&broker->channels, inquiry->channel_id);
@@ -105,7 +107,7 @@ static void on_answered(struct broker *broker, void *context, enum status status
     free(inquiry);
 }
 
-/* NULL if the client cannot be asked. */
+/* Asks the consumer for its subscriptions. Returns NULL if the request cannot be sent. */
 static struct inquiry *begin(struct broker *broker, struct channel *channel,
                              const struct pull *pull)
 {
@@ -118,7 +120,8 @@ static struct inquiry *begin(struct broker *broker, struct channel *channel,
         .deadline_ms = clock_monotonic_ms(broker->ports->clock) + INQUIRY_HOLD_MS,
     };
     list_init(&inquiry->pulls);
-    struct slice client_id = slice_text("unknown"); // Java needs the field, but not its value.
+    // The Java client requires clientId, but ignores its value.
+    struct slice client_id = slice_text("unknown");
     LIST_FOREACH(at, &channel->memberships)
     {
         client_id = name_slice(&CONTAINER_OF(at, struct membership, in_channel)->client_id);
@@ -156,7 +159,7 @@ static struct inquiry *find_or_begin(struct broker *broker, struct channel *chan
 bool subscription_inquiry_hold(struct broker *broker, struct channel *channel,
                                const struct pull *pull, int64_t version, enum status rejection)
 {
-    // Only a consumer that waits for messages would stall.
+    // Only long polls are held, because only a consumer that waits for messages would stall.
     if (!pull->suspend || broker->consume->inquiries.held == HELD_MAX ||
         channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&pull->group)) == NULL) {
         return false;

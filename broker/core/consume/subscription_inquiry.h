@@ -10,11 +10,12 @@
 
 enum { INQUIRY_HOLD_MS = 1000 };
 
-/* Ends with the broker's client calls. */
+/* The open requests to consumers for their subscriptions. Needs no closing, because each ends when
+ * the broker closes its calls to clients. */
 struct subscription_inquiries {
     struct list all; /* Oldest first. */
     size_t count;
-    size_t held; /* Pulls, of all. */
+    size_t held; /* The number of pulls that wait, over all inquiries. */
 };
 
 static inline void subscription_inquiries_init(struct subscription_inquiries *inquiries)
@@ -22,10 +23,12 @@ static inline void subscription_inquiries_init(struct subscription_inquiries *in
     list_init(&inquiries->all);
 }
 
-/* Holds the pull, and tells it to come again once the subscription has reached `version`. Without a
- * usable response within INQUIRY_HOLD_MS it gets `rejection`. False if the caller is to reject it:
- * the pull does not wait, the group has no member here, the client has not responded in that time,
- * or too many are held. */
+/* Holds the pull while its consumer is asked, and tells it to retry once the subscription has
+ * reached `version`. Without a usable response within INQUIRY_HOLD_MS, the pull gets `rejection`.
+ *
+ * Returns false if the caller must reject the pull: it is no long poll, the consumer group has no
+ * member here, the client has already failed to respond in that time, or too many pulls are
+ * held. */
 bool subscription_inquiry_hold(struct broker *broker, struct channel *channel,
                                const struct pull *pull, int64_t version, enum status rejection);
 

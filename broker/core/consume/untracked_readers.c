@@ -7,7 +7,9 @@
 
 enum {
     LOOK_PERIOD_MS = 500,
-    STEPS_MAX = 1024 * 1024, /* Queues and pulls that one look examines; beyond it, doubt wins. */
+    /* The most queues and pulls that one check examines. Beyond that, the consumers count as not
+     * finished. */
+    STEPS_MAX = 1024 * 1024,
 };
 
 static bool has_read(const struct broker *broker, const struct client_group *group,

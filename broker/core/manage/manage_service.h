@@ -1,4 +1,6 @@
-/* Clients' registrations and operators' requests: their soft state. Loop thread only. */
+/* Serves administrative requests and clients' registrations: settings, users, status and summaries.
+ * Each process_*.c file handles a family of requests. This service holds their state, which is not
+ * replicated. Loop thread only. */
 #ifndef BROKER_CORE_MANAGE_MANAGE_SERVICE_H
 #define BROKER_CORE_MANAGE_MANAGE_SERVICE_H
 
@@ -10,7 +12,8 @@ struct manage_state {
     struct announcer announcer;
     struct route_waits route_waits;
     struct withdrawals *withdrawals;
-    uint64_t stranger_ms; /* Monotonic time of the last line about one that wanted to forward. */
+    /* Monotonic time of the last warning about forwarding from an unknown peer. */
+    uint64_t stranger_ms;
 };
 
 extern const struct service manage_service;

@@ -88,7 +88,7 @@ static enum status take_lines(const struct broker *broker, struct request *reque
                : status;
 }
 
-/* 0 if there is no item. */
+/* The timestamp of the setting's stored value in this scope, or 0 if it has none. */
 static uint64_t stamp_of(const struct broker *broker, enum live_key key, enum live_source scope)
 {
     const struct item_key name = live_item_key(key, scope);
@@ -96,7 +96,8 @@ static uint64_t stamp_of(const struct broker *broker, enum live_key key, enum li
     return item == NULL ? 0 : item->stamp;
 }
 
-/* A new value must beat that of the other scope, whose stamp may come from a faster clock. */
+/* Chooses the timestamp of a new value. It must be later than that of the setting's value in the
+ * other scope (broker group or cluster), which may come from a faster clock. */
 static void choose_stamp(const struct broker *broker, enum live_key key, enum live_source scope,
                          struct operation_item *put)
 {
@@ -112,7 +113,8 @@ static void on_written(struct broker *broker, const struct waiter *waiter,
                        const struct operation *operation, const struct operation_result *result)
 {
     (void)operation;
-    // Stale: a concurrent change has won, as if it had come just after this one.
+    // STATUS_STALE counts as success: a concurrent change has won, as if it had come just after
+    // this one.
     several_result(broker, waiter->context,
                    result->status == STATUS_STALE ? STATUS_OK : result->status);
 }
@@ -133,7 +135,7 @@ static void answer_with_sources(struct broker *broker, struct several *several, 
     free(several);
 }
 
-/* In one entry, so that all keys change or none. */
+/* Proposes all changed keys in one entry, so that either all change or none. */
 static enum status propose(struct broker *broker, const struct request *request,
                            const struct live_change *change, several_done *done)
 {

@@ -16,23 +16,25 @@
 #include <stdlib.h>
 
 enum {
-    QUEUES_MAX = 16384,                /* In one response. */
-    AGES_MAX = 4096,                   /* Each may wait for the store. */
-    HEARTBEATS_SIZE_MAX = 1024 * 1024, /* Bytes that are decoded for one response. */
+    QUEUES_MAX = 16384, /* The most queues in one response. */
+    AGES_MAX = 4096, /* The most queues whose lag time is looked up; each may need a store read. */
+    HEARTBEATS_SIZE_MAX = 1024 * 1024, /* The most bytes of heartbeats decoded for one response. */
 };
 
 struct detail {
     struct broker *broker;
     struct json_writer json;
-    struct slice name; /* Of the group or topic in question. */
-    struct slice last; /* Offsets of one group in one topic are visited one after the other. */
+    struct slice name; /* The consumer group or topic that the request is about. */
+    /* The topic or consumer group visited last, to skip the further offsets of the same pair. */
+    struct slice last;
     size_t queues;
     size_t ages;
-    const struct principal *reader; /* Of a topic's consumers; NULL if it may see them all. */
-    bool withheld;                  /* It may not see one of them. */
+    /* The user whose rights limit the consumer groups shown; NULL if it may see them all. */
+    const struct principal *reader;
+    bool withheld; /* A consumer group was left out because the user may not see it. */
 };
 
-/* The first retained message that the group has not been given. */
+/* The offset of the first retained message that the consumer group has not been given. */
 static int64_t next_unread(const struct broker *broker, struct slice group,
                            const struct queue *queue)
 {
@@ -118,7 +120,8 @@ static void put_subscriptions(struct json_writer *json, const struct consumer_da
     json_end(json, '}');
 }
 
-/* The group keeps only the newest subscription of a topic; a member's own is in its heartbeat. */
+/* Writes one consumer's own subscriptions. They are decoded from its last heartbeat, because the
+ * consumer group keeps only the newest subscription of each topic. */
 static void put_member(struct detail *detail, const struct membership *member)
 {
     struct body body = {0};
@@ -234,7 +237,8 @@ enum status process_topic_detail(struct broker *broker, struct request *request)
         return request_fail(request, STATUS_TOPIC_UNKNOWN, "topic %.*s does not exist on %s",
                             SLICE_ARGS(detail.name), broker->group->name.text);
     }
-    // Get on the cluster already lists every lag.
+    // An administrator sees all consumer groups here, since the Get right on the cluster already
+    // lets it list every lag.
     const struct principal *principal = &request->channel->principal;
     detail.reader = access_is_administrator(broker, principal) ? NULL : principal;
     json_begin(&detail.json, '{');

@@ -1,5 +1,5 @@
-/* RAFTMQ_MESSAGE_STATE (7290): what the leader knows of one message, for each consumer group. It
- * states facts; the reader draws the conclusions. */
+/* RAFTMQ_MESSAGE_STATE (7290): what the leader knows of one message, for each consumer group. The
+ * response has only facts, such as offsets and deliveries, and the client interprets them. */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/hooks.h"
@@ -17,14 +17,16 @@ enum { LISTED_MAX = 100 };
 
 struct inquiry {
     struct broker *broker;
-    const struct principal *reader; /* NULL if it may see every group. */
+    /* The requesting user; NULL if it may see every consumer group. */
+    const struct principal *reader;
     struct json_writer json;
     struct slice topic;
     int32_t queue_id;
     int64_t offset;
     int64_t position;
     struct slice lite_topic;
-    struct slice last; /* Offsets of one group in one topic are visited one after the other. */
+    /* The consumer group visited last, to skip its further offsets in the topic. */
+    struct slice last;
     struct slice groups[LISTED_MAX];
     size_t count;
     bool truncated;
@@ -71,7 +73,9 @@ static bool is_bound(const struct inquiry *inquiry, const struct group *group)
                         inquiry->topic);
 }
 
-/* Broadcasting and lite consumers have no offset in the queue. */
+/* Lists the consumer groups to report on: those with offsets in the topic, and also subscribers and
+ * groups bound to a lite topic, because broadcasting and lite consumers have no offset in the
+ * queue. */
 static void choose_groups(struct inquiry *inquiry)
 {
     struct broker *broker = inquiry->broker;
@@ -189,7 +193,8 @@ enum status process_message_state(struct broker *broker, struct request *request
     if (machine_queue_find(broker->machine, inquiry.topic, inquiry.queue_id) == NULL) {
         return STATUS_QUEUE_INVALID;
     }
-    if (!lite_name_valid(inquiry.lite_topic)) { // A property that named no lite topic.
+    // The message's property is no valid lite topic name, so ignore it.
+    if (!lite_name_valid(inquiry.lite_topic)) {
         inquiry.lite_topic = (struct slice){0};
     }
     inquiry.reader = access_is_administrator(broker, principal) ? NULL : principal;

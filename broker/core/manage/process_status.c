@@ -31,7 +31,7 @@ static void run(struct store_job *job)
     state_hash_run(CONTAINER_OF(job, struct hashing, job)->hash);
 }
 
-/* The hash becomes the last member of the JSON object. */
+/* Sends the status, with the hash appended as the last member of its JSON object. */
 static void respond(struct broker *broker, struct hashing *hashing, uint64_t hash)
 {
     struct buf *body = &hashing->body;
@@ -48,7 +48,7 @@ static void respond(struct broker *broker, struct hashing *hashing, uint64_t has
 static void on_hashed(struct broker *broker, struct store_job *job, enum status status)
 {
     struct hashing *hashing = CONTAINER_OF(job, struct hashing, job);
-    uint64_t hash; // 0 if the store cannot be read.
+    uint64_t hash; // The hash is 0 if the store cannot be read.
     bool stale = state_hash_end(broker->machine, hashing->hash, &hash) == STATUS_STALE;
     if (status != STATUS_OK) {
         broker_reply_status(broker, &hashing->to, status, NULL);

@@ -12,7 +12,7 @@
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
-/* The work of one page, in queues. A row counts for as much as ROW_COST queues. */
+/* Limits the work for one page of a list. Each queue costs 1, and each row costs ROW_COST. */
 enum { PAGE_BUDGET = LIMITS_PICK(32768, 256), ROW_COST = 32 };
 
 struct page {
@@ -20,10 +20,12 @@ struct page {
     struct request *request;
     bool filtered; /* The user sees only the rows on which it has a right. */
     struct json_writer json;
-    struct buf cursor; /* Where this page begins, and afterwards the next. Empty: at either end. */
+    /* The first row of this page, and afterwards of the next. Empty at the list's start and end. */
+    struct buf cursor;
 };
 
-/* Opens the row if the user has a right on it. Returns those rights. */
+/* Opens the row's JSON object if the user has any right on the resource. Returns the user's
+ * rights. */
 static unsigned begin_row(struct page *page, enum resource_type type, struct slice name)
 {
     unsigned rights =
@@ -48,7 +50,8 @@ static void put_figures(struct page *page, const struct topic *topic)
     for (uint32_t i = 0; i < topic->queue_count; i++) {
         messages += topic->queues[i].offset_next - topic->queues[i].offset_first;
     }
-    (void)rates_find(&page->broker->rates, RATE_TOPIC_PUT_NUMS, name, &put); // Or zeros.
+    // Gives zeros if not found.
+    (void)rates_find(&page->broker->rates, RATE_TOPIC_PUT_NUMS, name, &put);
     (void)rates_find(&page->broker->rates, RATE_TOPIC_GET_NUMS, name, &got);
     json_member_int(json, "messages", messages);
     json_member_int(json, "bytes", (int64_t)(usage.log + usage.store + usage.archive));
@@ -58,7 +61,8 @@ static void put_figures(struct page *page, const struct topic *topic)
     json_double(json, got.minute.per_second);
 }
 
-/* Both write one row and return its cost. */
+/* Writes one topic's row, and returns its cost against PAGE_BUDGET. put_group() does the same for a
+ * consumer group. */
 static size_t put_topic(struct page *page, const struct map_node *node)
 {
     const struct topic *topic = CONTAINER_OF(node, struct topic, node);
@@ -91,13 +95,15 @@ static size_t put_group(struct page *page, const struct map_node *node)
     return ROW_COST + spec->attributes.size / 8;
 }
 
-/* Each row of a filtered page costs a search of the user's policies for each action. */
+/* A page that is filtered by the user's rights gets a smaller budget, because each row costs a
+ * search of the user's policies for each action. */
 static size_t budget_of(const struct page *page)
 {
     return page->filtered ? PAGE_BUDGET / 8 : PAGE_BUDGET;
 }
 
-/* Returns what machine_backlog_scan() would. */
+/* Writes one page of `table`. Returns STATUS_OK at its end, STATUS_PENDING if more pages follow, or
+ * STATUS_STALE if the cursor's row was deleted. */
 static enum status put_table(struct page *page, const struct map *table,
                              size_t (*put)(struct page *, const struct map_node *))
 {
@@ -132,7 +138,8 @@ static void put_lag(void *context, struct slice group, struct slice topic, uint6
     }
 }
 
-/* On the wire a cursor has "@" for its NUL. No name has either byte. */
+/* Converts a cursor to or from its wire form, which has "@" in place of NUL. No name contains
+ * either byte. */
 static void replace_byte(struct buf *text, uint8_t from, uint8_t to)
 {
     for (size_t i = 0; i < text->size; i++) {
@@ -140,7 +147,9 @@ static void replace_byte(struct buf *text, uint8_t from, uint8_t to)
     }
 }
 
-/* A cursor is a row's name, so that of a filtered list stays with the connection. False: stale. */
+/* Sets the page's cursor from the client's; returns false if that is stale. A cursor is a row's
+ * name, which the user of a filtered list may not see. So that cursor stays with the connection,
+ * and the client gets a page number. */
 static bool take_cursor(struct page *page, struct slice given)
 {
     const struct channel *channel = page->request->channel;

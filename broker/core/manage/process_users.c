@@ -82,7 +82,8 @@ static const struct credentials *find_configured(const struct broker *broker, st
     return NULL;
 }
 
-/* A new copy; NULL if there is no such user. */
+/* Returns a new copy of the user's record, from the state or the configuration; NULL if there is no
+ * such user. */
 static json_t *load_record(const struct broker *broker, struct slice name)
 {
     const struct stored_user *stored = machine_user_find(broker->machine, name);
@@ -101,9 +102,9 @@ static json_t *load_record(const struct broker *broker, struct slice name)
 struct edit {
     struct slice name;
     json_t *given;  /* The request's body. */
-    json_t *record; /* NULL: no such user. */
+    json_t *record; /* The user's record as it is being edited; NULL if there is no such user. */
     bool by_super;
-    struct command *command; /* A copy, from which `name` borrows. */
+    struct command *command; /* A copy of the request, from which `name` borrows. */
     unsigned attempts;
 };
 
@@ -155,7 +156,8 @@ static const char *apply_edit(const struct command *command, struct edit *edit)
         user_record_update(edit->record, edit->given);
         return NULL;
     }
-    // An update, as in RocketMQ, and a copy of a user state a resource's entries in full.
+    // Creating an ACL adds to a resource's entries. Updating an ACL (as in RocketMQ) and
+    // RAFTMQ_PUT_USER replace them.
     const json_t *policies = json_object_get(edit->given, "policies");
     if (command->code == REQUEST_RAFTMQ_PUT_USER && policies == NULL) {
         return NULL;
@@ -186,8 +188,9 @@ static enum status check_target(struct broker *broker, struct request *request,
     return STATUS_OK;
 }
 
-/* What the request names counts as changed even if it was so already: this group may have missed a
- * contrary change. */
+/* Gives a new timestamp to every field and entry that the request names, even if its value stays
+ * the same. This broker group may have missed a contrary change, which must lose when they are
+ * merged. */
 static void stamp_named(const struct edit *edit, json_t *stamps, uint64_t stamp)
 {
     int32_t code = edit->command->code;
@@ -217,7 +220,8 @@ static void stamp_named(const struct edit *edit, json_t *stamps, uint64_t stamp)
     json_decref(named);
 }
 
-/* Appends the user as the edit leaves it. */
+/* Applies the edit and appends the resulting user record to `out`. Returns an error text, or
+ * NULL. */
 static const char *encode_edited(const struct broker *broker, struct edit *edit, struct buf *out)
 {
     const struct item_key key = item_key(ITEM_USER, edit->name);
@@ -254,7 +258,7 @@ static void edit_free(struct edit *edit)
     free(edit);
 }
 
-/* The waiter's context is the edit. STATUS_INVALID_ARGUMENT comes with *error. */
+/* Proposes the edit that is the waiter's context. On STATUS_INVALID_ARGUMENT, *error says why. */
 static enum status propose(struct broker *broker, const struct waiter *waiter, const char **error)
 {
     struct edit *edit = waiter->context;
@@ -276,7 +280,9 @@ static enum status propose(struct broker *broker, const struct waiter *waiter, c
     return status == STATUS_OK ? STATUS_PENDING : status;
 }
 
-/* Tools send a change to every group, so the record may bring it meanwhile, with other stamps. */
+/* Responds to a change of a user, or proposes it again if its compare-and-set has failed. That
+ * happens because tools send a change to every broker group, so the cluster record may bring the
+ * same change meanwhile, with other timestamps. */
 static void on_put(struct broker *broker, const struct waiter *waiter,
                    const struct operation *operation, const struct operation_result *result)
 {
@@ -298,7 +304,7 @@ static void on_put(struct broker *broker, const struct waiter *waiter,
     }
 }
 
-/* The response of a rehearsal: the resulting policies. */
+/* Writes the response to a dry run: the policies that the user would have. */
 static void put_plan(const struct broker *broker, struct edit *edit, struct buf *out)
 {
     struct buf text = {0};

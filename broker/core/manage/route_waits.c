@@ -16,7 +16,7 @@ struct route_wait {
     struct name topic;
     enum { WAIT_IDLE, WAIT_ASKING, WAIT_OVER } state;
     uint64_t deadline_ms;
-    uint64_t retry_ms; /* 0 before the first request. */
+    uint64_t retry_ms; /* Monotonic time of the next route request; 0 before the first. */
 };
 
 void route_waits_init(struct route_waits *waits)
@@ -82,7 +82,8 @@ void route_waits_turn(struct broker *broker)
         if (wait->state == WAIT_IDLE && now_ms >= wait->retry_ms &&
             machine_topic_find(broker->machine, name_slice(&wait->topic)) != NULL) {
             wait->state = WAIT_ASKING;
-            // The first request is just ahead of our registration, so the second follows at once.
+            // The first route request goes out just before this broker group registers the topic,
+            // so the second follows without a delay.
             wait->retry_ms = wait->retry_ms == 0 ? now_ms : now_ms + RETRY_MS;
             command_init_request(&command, REQUEST_GET_ROUTEINFO_BY_TOPIC, 0);
             command_add(&command, "topic", name_slice(&wait->topic));

@@ -12,7 +12,7 @@ struct route_waits {
 
 void route_waits_init(struct route_waits *waits);
 
-/* After all nameserver requests have ended. */
+/* Call after all nameserver requests have ended. */
 void route_waits_close(struct route_waits *waits);
 
 /* Respond with success once the topic has a route, or after a second. Returns STATUS_PENDING, or
@@ -20,7 +20,7 @@ void route_waits_close(struct route_waits *waits);
 enum status route_waits_add(struct broker *broker, const struct reply_to *to,
                             const struct name *topic);
 
-/* At the end of each loop iteration. */
+/* Call at the end of each loop iteration. */
 void route_waits_turn(struct broker *broker);
 
 #endif

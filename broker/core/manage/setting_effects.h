@@ -1,4 +1,5 @@
-/* What the run-time settings delete, for the operator who changes them. Loop thread only. */
+/* Describes which data the run-time settings would delete, for the operator who changes them. Loop
+ * thread only. */
 #ifndef BROKER_CORE_MANAGE_SETTING_EFFECTS_H
 #define BROKER_CORE_MANAGE_SETTING_EFFECTS_H
 
@@ -6,9 +7,9 @@
 
 struct broker;
 
-/* live_settings_list() as it will be after `change`, which may be NULL. A limit that deletes data
- * also gets `effect`, a sentence, and one on the log gets `dueBytes`, the part that is beyond it.
- */
+/* Writes live_settings_list() as it will be after `change`, which may be NULL. A limit that deletes
+ * data also gets the member `effect`, a sentence. A limit on the log gets `dueBytes` too, the bytes
+ * that already exceed it. */
 void setting_effects_list(const struct broker *broker, const struct live_change *change,
                           struct buf *out);
 

@@ -1,4 +1,5 @@
-/* What the summaries and details of topics and consumer groups share. Loop thread only. */
+/* JSON output that is shared by the summaries and the details of topics and consumer groups. Loop
+ * thread only. */
 #ifndef BROKER_CORE_MANAGE_SUMMARY_H
 #define BROKER_CORE_MANAGE_SUMMARY_H
 

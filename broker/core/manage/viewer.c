@@ -47,7 +47,8 @@ void viewer_put_rights(struct json_writer *json, unsigned actions)
     json_end(json, ']');
 }
 
-/* Unlike a request that fails for lack of a right, this is neither counted nor logged. */
+/* Responds with the sender's rights on a resource. A missing right is neither counted nor logged
+ * here, unlike for a denied request. */
 enum status process_rights(struct broker *broker, struct request *request)
 {
     struct json_writer json = {.out = &request->body};

@@ -1,4 +1,4 @@
-/* What the sender of a request may see of the topics and consumer groups. Loop thread only. */
+/* Decides which topics and consumer groups the sender of a request may see. Loop thread only. */
 #ifndef BROKER_CORE_MANAGE_VIEWER_H
 #define BROKER_CORE_MANAGE_VIEWER_H
 
@@ -6,10 +6,12 @@
 #include "broker/core/channel/request.h"
 #include "common/remoting/json_text.h"
 
-/* Its rights on the cluster cover every topic and consumer group in a list. */
+/* Whether the sender's rights on the cluster let it see every topic and consumer group in a
+ * list. */
 bool viewer_sees_all(const struct broker *broker, const struct request *request);
 
-/* Those of the `wanted` actions that it may take on a resource, which need not exist. */
+/* Returns the subset of the `wanted` actions that the sender may take on a resource. The resource
+ * need not exist. */
 unsigned viewer_rights(const struct broker *broker, const struct request *request, unsigned wanted,
                        enum resource_type type, struct slice name);
 

@@ -13,19 +13,23 @@
 
 enum {
     LOOK_PERIOD_MS = 500,
-    BARRED_MS = 2000, /* For the registration that takes the topic's queues out of routes. */
+    /* The wait before a closed topic is deleted, so that a registration can first remove its queues
+     * from the routes. */
+    BARRED_MS = 2000,
 };
 
-/* A topic without write queues. */
+/* A topic without write queues, which may be in the course of a withdrawal. */
 struct candidate {
-    struct map_node node; /* By name, in the order of their turns. */
+    struct map_node node; /* Keyed by topic name, in round-robin order. */
     struct name topic;
-    uint64_t look_ms; /* Monotonic. */
+    uint64_t look_ms; /* Monotonic time of the topic's next check. */
 };
 
 struct withdrawals {
     struct map candidates;
-    uint64_t scanned; /* The item's sequence number when the scan of the first began; 0: no scan. */
+    /* The sequence number that the first candidate topic's item had when `scan` began; 0 if no scan
+     * is open. */
+    uint64_t scanned;
     struct remains_scan scan;
 };
 
@@ -90,7 +94,8 @@ static void on_swapped(struct broker *broker, const struct waiter *waiter,
     }
 }
 
-/* Without a value, the topic goes. A step that is lost is taken again at the next look. */
+/* Proposes a compare-and-set on the topic's item; an empty value deletes the topic. If the proposal
+ * is lost, the topic's next check repeats it. */
 static void swap(struct broker *broker, const struct item *item, struct slice value)
 {
     struct buf *entry;
@@ -113,7 +118,8 @@ static void close_topic(struct broker *broker, const struct item *item, const st
     buf_close(&value);
 }
 
-/* False while its scan needs further steps. */
+/* Takes the next step of the topic's withdrawal, if it is due. Returns false while the scan for
+ * unconsumed messages needs further calls. */
 static bool advance(struct broker *broker, const struct item *item, const struct topic *topic,
                     int32_t grace_s)
 {
@@ -133,7 +139,8 @@ static bool advance(struct broker *broker, const struct item *item, const struct
     if (machine_remains_step(broker->machine, &withdrawals->scan, REMAINS_STEP) != STATUS_OK) {
         return false;
     }
-    // Only the record knows of every consumer group that reads the topic.
+    // Wait until this replica has caught up with the cluster record, because only the record knows
+    // every consumer group that reads the topic.
     bool informed = broker->topology == NULL || record_is_current(broker);
     bool empty = informed && remains_empty(&withdrawals->scan.found) &&
                  broker->ports->quorum_fresh(broker->ports->context);
@@ -146,7 +153,7 @@ static bool advance(struct broker *broker, const struct item *item, const struct
     return true;
 }
 
-/* One topic has a turn in each tick. */
+/* Each tick works on one topic, in round-robin order. */
 void withdrawals_tick(struct broker *broker)
 {
     struct withdrawals *withdrawals = broker->manage->withdrawals;

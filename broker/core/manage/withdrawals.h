@@ -1,14 +1,14 @@
-/* Takes topics off this broker group (docs/decisions/0061).
+/* Withdraws topics: takes them off this broker group without losing messages (decision 0061).
  *
- * A topic with the attribute withdraw.grace is being withdrawn. Its configuration shows the step,
- * so any leader can go on:
+ * A topic with the attribute withdraw.grace is being withdrawn. Its configuration shows the current
+ * step, so any leader can continue:
  *
- *   read queues           producers learn the route, until the grace has passed
- *   no queues             apply rejects sends; wait until nothing remains
- *   no queues, no perm    nameservers hear of that; then delete the topic
+ *   read queues only    producers learn the new route, until the grace period has passed
+ *   no queues           apply rejects sends; wait until everything is consumed
+ *   no queues, no perm  the nameservers learn of that; then delete the topic
  *
- * Each step is logged as a swap of the topic's item, so it cannot undo a later change. Loop thread
- * only. */
+ * Each step is logged as a compare-and-set on the topic's item, so it cannot undo a later change.
+ * Loop thread only. */
 #ifndef BROKER_CORE_MANAGE_WITHDRAWALS_H
 #define BROKER_CORE_MANAGE_WITHDRAWALS_H
 
@@ -23,7 +23,7 @@ void withdrawals_free(struct withdrawals *withdrawals);
 
 void withdrawals_on_topic_changed(struct broker *broker, const struct topic *topic);
 void withdrawals_on_leading(struct broker *broker);
-/* Every BROKER_TICK_MS. */
+/* Call every BROKER_TICK_MS. */
 void withdrawals_tick(struct broker *broker);
 
 #endif

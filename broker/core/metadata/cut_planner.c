@@ -5,10 +5,13 @@
 #include "common/base/min_max.h"
 
 enum {
-    /* Relocation may write so many eighths of what it lets go, so it always ends. */
+    /* Relocation may write at most this many eighths of the bytes that it frees, so it cannot go on
+     * forever. */
     COPY_EIGHTHS = 4,
-    COPY_EIGHTHS_FOR_SPACE = 7, /* The alternative is to reject sends. */
-    /* Bodies that cannot be relocated may cost so many segments, or this part of the log. */
+    /* Higher when disk space is low, because the alternative is to reject sends. */
+    COPY_EIGHTHS_FOR_SPACE = 7,
+    /* To get past bodies that cannot be relocated, a deletion may take OVERSHOOT_MIN extra segments
+     * or 1/OVERSHOOT_DIVISOR of the log, whichever is more. */
     OVERSHOOT_MIN = 4,
     OVERSHOOT_DIVISOR = 4,
 };
@@ -26,8 +29,9 @@ static uint64_t first_segment(const struct machine *machine)
     return machine_cut_done(machine).log_first / SEGMENT_SIZE;
 }
 
-/* Is there a front of the log, of at least `wanted`, that is mostly something other than what would
- * be copied? The oldest segments alone may be nothing else. */
+/* Whether some prefix of the log, up to segment `wanted` or further, frees enough compared with the
+ * bytes that relocation would copy. Longer prefixes count too, because the oldest segments may
+ * contain nothing but bodies to copy. */
 static bool relocation_pays(const struct machine *machine, enum cut_reason reason, uint64_t wanted,
                             uint64_t last)
 {
@@ -45,11 +49,12 @@ static bool relocation_pays(const struct machine *machine, enum cut_reason reaso
 }
 
 struct freeing {
-    uint64_t end;       /* Of the deletion; 0: none frees anything. */
-    uint64_t freed_end; /* Of the segments that leave the disk. */
+    uint64_t end; /* Messages below this segment are deleted; 0 if no deletion frees anything. */
+    uint64_t freed_end; /* The segments below this one are then removed from the disk. */
 };
 
-/* The smallest deletion that frees at least half a segment more than its relocations write. */
+/* Finds the smallest deletion that frees at least half a segment more than its relocations
+ * write. */
 static struct freeing first_freeing(const struct machine *machine, uint64_t last, bool move_holds,
                                     bool move_pins)
 {
@@ -78,8 +83,9 @@ static struct freeing first_freeing(const struct machine *machine, uint64_t last
     return (struct freeing){0};
 }
 
-/* A copy stays for a whole turn of the log. Where delays are the rule, the copies would take more
- * space than the segments that their bodies keep. */
+/* Whether relocating the bodies of visible messages saves space. A copy stays until retention
+ * reaches it. Where most messages are delayed, the copies would take more space than the segments
+ * that they free. */
 static bool pins_are_worth_moving(const struct machine *machine, uint64_t wanted, uint64_t last)
 {
     uint64_t pinned = 0;
@@ -95,7 +101,7 @@ static bool pins_are_worth_moving(const struct machine *machine, uint64_t wanted
            (kept_until > wanted && pinned < (kept_until - wanted) * SEGMENT_SIZE);
 }
 
-/* Segments that a deletion takes beyond those it was made for. */
+/* Whether the deletion would take the messages of too many segments beyond those that it frees. */
 static bool overshoots(const struct machine *machine, struct freeing freeing, uint64_t last)
 {
     uint64_t cut = machine_cut_done(machine).position / SEGMENT_SIZE;

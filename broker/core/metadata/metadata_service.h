@@ -1,4 +1,6 @@
-/* Changes of topics, their routes, and retention: their soft state. Loop thread only. */
+/* Manages topics and consumer groups: changes of their configuration, their routes, and retention.
+ * The changes themselves are operations in the log. This service holds the work around them that is
+ * not replicated, such as responses that wait for the nameservers. Loop thread only. */
 #ifndef BROKER_CORE_METADATA_METADATA_SERVICE_H
 #define BROKER_CORE_METADATA_METADATA_SERVICE_H
 
@@ -11,7 +13,8 @@ struct metadata_state {
     struct route_replies route_replies;
     struct queue_drains *queue_drains;
     struct remains_requests *remains_requests;
-    bool template_due; /* autoCreateTopicEnable has changed, and TBW102 may be missing. */
+    /* autoCreateTopicEnable has changed, and the template topic TBW102 may have to be created. */
+    bool template_due;
 };
 
 extern const struct service metadata_service;

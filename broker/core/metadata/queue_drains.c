@@ -10,23 +10,25 @@
 
 enum {
     SCAN_PERIOD_MS = 1000,
-    STALE_ROUTE_MS = 120 * 1000, /* Clients ask for routes every 30 seconds. */
+    /* How long sends to a removed queue are redirected. Clients refresh their routes every 30
+     * seconds. */
+    STALE_ROUTE_MS = 120 * 1000,
     DRAINS_PER_TICK = 64,
     NOT_SCANNED = -1,
 };
 
-/* A topic that has changed lately, or has readable queues beyond its read queues. */
+/* A topic that has changed recently, or whose removed queues are still readable. */
 struct drain {
-    struct map_node node; /* By name, in the order of their turns. */
+    struct map_node node; /* Keyed by topic name, in round-robin order. */
     struct name topic;
-    int32_t routed;   /* Or NOT_SCANNED. */
-    uint64_t scan_ms; /* Monotonic, as the next. */
+    int32_t routed;   /* The number of read queues to list in the route, or NOT_SCANNED. */
+    uint64_t scan_ms; /* Monotonic time of the next scan. redirect_until_ms is monotonic too. */
     uint64_t redirect_until_ms;
 };
 
 struct queue_drains {
     struct map drains;
-    bool scanning; /* For the first of `drains`. */
+    bool scanning; /* `scan` is open, for the first topic in `drains`. */
     struct remains_scan scan;
 };
 
@@ -68,7 +70,7 @@ void queue_drains_free(struct queue_drains *drains)
     free(drains);
 }
 
-/* Whatever a scan has shown of the topic no longer counts. */
+/* Starts to track the topic, or starts over and discards the result of any earlier scan. */
 static struct drain *begin(struct queue_drains *drains, const struct topic *topic)
 {
     struct drain *drain = find(drains, &topic->name);
@@ -84,7 +86,8 @@ static struct drain *begin(struct queue_drains *drains, const struct topic *topi
     return drain;
 }
 
-/* A new topic gets a turn as well: it may adopt half messages of queues that it does not have. */
+/* A new topic is tracked too, because it may inherit half messages for queues that it does not
+ * have. */
 void queue_drains_on_topic_changed(struct broker *broker, const struct topic *topic, bool deleted)
 {
     struct drain *drain = begin(broker->metadata->queue_drains, topic);
@@ -148,7 +151,8 @@ static void route(struct broker *broker, struct drain *drain, const struct topic
                   int32_t count)
 {
     ASSERT(count >= topic->read_queue_count);
-    // Before the first scan, a registration listed all that were readable at its time.
+    // Before the first scan, a registration may have listed any queue that was readable at the
+    // time, so compare with the count of all queues.
     bool differs = drain->routed == NOT_SCANNED ? topic->queue_count > (uint32_t)count
                                                 : drain->routed != count;
     drain->routed = count;
@@ -157,7 +161,8 @@ static void route(struct broker *broker, struct drain *drain, const struct topic
     }
 }
 
-/* One step of the scan for the first drain; false if it needs more. */
+/* Takes one step of the scan that finds which removed queues consumers still need. Returns false if
+ * further steps are needed. */
 static bool scan(struct broker *broker, struct drain *drain, const struct topic *topic)
 {
     struct queue_drains *drains = broker->metadata->queue_drains;
@@ -179,7 +184,7 @@ static bool scan(struct broker *broker, struct drain *drain, const struct topic 
     return true;
 }
 
-/* Drains take turns, and a tick takes at most one step of a scan. */
+/* Visits the draining topics in round-robin order. A tick takes at most one step of a scan. */
 void queue_drains_tick(struct broker *broker)
 {
     struct queue_drains *drains = broker->metadata->queue_drains;

@@ -12,13 +12,15 @@ struct move {
     struct relocator *relocator;
     uint32_t count;
     struct message_ref refs[READ_MESSAGES_MAX];
-    struct pin_id pins[READ_MESSAGES_MAX]; /* Zeros for messages that are not visible. */
+    /* Identifies the pin of each visible message on its segment; zeros for the other messages. */
+    struct pin_id pins[READ_MESSAGES_MAX];
 };
 
 bool relocator_plan(struct broker *broker, struct relocator *relocator, struct cut_plan plan,
                     uint64_t available)
 {
-    // The last quarter of a segment comes out of the log's reserve.
+    // Copies may use half of the available space, plus a quarter of a segment from the log's
+    // reserve.
     uint64_t budget = available / 2 + SEGMENT_SIZE / 4;
     uint64_t copied = 0;
     uint64_t first = machine_cut_done(broker->machine).log_first / SEGMENT_SIZE;
@@ -27,8 +29,9 @@ bool relocator_plan(struct broker *broker, struct relocator *relocator, struct c
     for (; at < plan.holds_end && machine_segment_find(broker->machine, at, &segment); at++) {
         uint64_t size = segment.held_size + (at < plan.pins_end ? segment.pinned_size : 0);
         copied += size;
-        // Further segments can wait for the space that the first one frees. A store that runs out
-        // of space in the middle of a write may never recover.
+        // Only the first segment with bodies to copy may use the whole budget. Further ones can
+        // wait for the space that it frees, because a store that runs out of space in the middle of
+        // a write may never recover.
         if (size > 0 && copied > (copied == size ? budget : available / 4)) {
             break;
         }
@@ -91,7 +94,8 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     free(move);
 }
 
-/* The messages of the oldest segment that has any to move. */
+/* Lists the messages to relocate next, from the oldest segment that has any. Returns their
+ * count. */
 static uint32_t next_messages(const struct machine *machine, const struct cut_plan *plan,
                               struct index_entry *out, struct pin_id *pins)
 {

@@ -9,20 +9,23 @@ struct broker;
 
 /* Valid when zeroed. */
 struct relocator {
-    struct cut_plan plan;      /* What is to move; zeroed: nothing. */
-    uint64_t expired_end;      /* And the expired half messages below this position */
-    uint64_t expired_since_ms; /* that have been active since this time. */
-    bool moved;                /* Something was, for this plan. */
-    bool completed;            /* For the next tick to tell. */
-    uint32_t under_way;        /* Reads and operations. */
+    /* The segments whose messages are to be relocated; zeroed if there are none. */
+    struct cut_plan plan;
+    /* Expired half messages are relocated too, if their bodies lie below this position. */
+    uint64_t expired_end;
+    /* An expired half message is relocated only if it was stored or checked since this time. */
+    uint64_t expired_since_ms;
+    bool moved;         /* A batch of relocations was started for this plan. */
+    bool completed;     /* The plan is complete, which the next relocator_tick() reports. */
+    uint32_t under_way; /* The number of reads and operations that have not finished. */
 };
 
-/* Move what this plan needs, as far as the copies fit into `available` bytes of disk space. False:
- * not even those of the oldest segment do. */
+/* Schedules the relocations that the plan needs, as far as the copies fit into `available` bytes of
+ * disk space. Returns false if not even the oldest segment's copies fit. */
 bool relocator_plan(struct broker *broker, struct relocator *relocator, struct cut_plan plan,
                     uint64_t available);
-/* Starts the next batch. An error stops it until the next plan. True: the plan was just completed.
- */
+/* Starts the next batch. An error stops relocation until the next plan. Returns true once, when the
+ * plan has been completed. */
 bool relocator_tick(struct broker *broker, struct relocator *relocator);
 
 #endif

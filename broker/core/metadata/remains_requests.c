@@ -143,7 +143,8 @@ void remains_requests_turn(struct broker *broker)
         return;
     }
     if (machine_remains_step(broker->machine, &first->scan, REMAINS_STEP) == STATUS_OK) {
-        // A deposed leader's state may lack messages, and its response could get them deleted.
+        // Only a confirmed leader responds. A deposed leader's state may lack messages, and its
+        // response could get them deleted.
         if (broker_leads(broker) && broker->ports->quorum_fresh(broker->ports->context)) {
             respond(broker, first);
         } else {

@@ -1,5 +1,6 @@
-/* REQUEST_RAFTMQ_REMAINS: what would be lost with a topic, or with this whole broker group.
- * Requests wait in turn, and each loop iteration takes one step of a scan. Loop thread only. */
+/* REQUEST_RAFTMQ_REMAINS reports what would be lost if a topic, or this whole broker group, were
+ * deleted. Requests are queued, and each loop iteration takes one step of a scan. Loop thread
+ * only. */
 #ifndef BROKER_CORE_METADATA_REMAINS_REQUESTS_H
 #define BROKER_CORE_METADATA_REMAINS_REQUESTS_H
 
@@ -8,7 +9,7 @@
 struct remains_requests;
 
 struct remains_requests *remains_requests_new(void);
-/* Rejects those that wait with STATUS_SHUTTING_DOWN. */
+/* Rejects the waiting requests with STATUS_SHUTTING_DOWN. */
 void remains_requests_free(struct broker *broker);
 void remains_requests_turn(struct broker *broker);
 

@@ -11,18 +11,22 @@ enum { ROUTE_CHANGES_KEPT = 256 };
 struct broker;
 
 struct route_changes {
-    uint64_t next;     /* The number of the next change. */
-    uint64_t unlogged; /* Changes that the topics' version does not count. */
+    uint64_t next; /* The number of the next change. */
+    /* The number of route changes that are not in the log, and so are not counted by the topic
+     * table's version. */
+    uint64_t unlogged;
     struct name topics[ROUTE_CHANGES_KEPT];
 };
 
 enum route_change { ROUTE_CHANGE_LOGGED, ROUTE_CHANGE_UNLOGGED };
 
-/* Note a change and ask the host to register. Copies the name. */
+/* Notes that the topic's route has changed, and asks the host to register with the nameservers.
+ * Copies the name. */
 void route_changes_note(struct broker *broker, const struct name *topic, enum route_change kind);
 
-/* The distinct topics of the changes from number `first` on; `out` has room for ROUTE_CHANGES_KEPT
- * and borrows until the next change. False if some of those changes are forgotten. */
+/* Lists the distinct topics of the changes from number `first` on. `out` must hold
+ * ROUTE_CHANGES_KEPT names, which are borrowed until the next change. Returns false if some of
+ * those changes are no longer kept. */
 bool route_changes_since(const struct route_changes *changes, uint64_t first, struct slice *out,
                          size_t *count);
 

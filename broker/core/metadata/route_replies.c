@@ -9,8 +9,8 @@
 struct route_reply {
     struct list link;
     struct reply_to to;
-    uint64_t end;         /* It waits for the route changes below this number. */
-    uint64_t deadline_ms; /* Monotonic. */
+    uint64_t end; /* The response waits until the route changes below this number are registered. */
+    uint64_t deadline_ms; /* Monotonic time at which the response is sent in any case. */
 };
 
 void route_replies_init(struct route_replies *replies)

@@ -8,7 +8,7 @@
 
 #include "broker/core/channel/request.h"
 
-/* Further responses do not wait. */
+/* At most ROUTE_REPLIES_MAX responses wait for the nameservers; further ones are sent at once. */
 enum { ROUTE_REPLIES_MAX = 1024, ROUTE_REPLY_WAIT_MS = 1000 };
 
 struct route_replies {
@@ -17,14 +17,14 @@ struct route_replies {
 };
 
 void route_replies_init(struct route_replies *replies);
-/* After the proposer is closed. */
+/* Call after the proposer is closed. */
 void route_replies_close(struct route_replies *replies);
 
-/* Respond with the status: to a failure at once, to a success when all route changes so far are
- * registered. */
+/* Responds with the status. A failure is sent at once, and a success when all route changes so far
+ * are registered with the nameservers. */
 void route_replies_add(struct broker *broker, const struct reply_to *to, enum status status);
 
-/* At the end of each loop iteration. */
+/* Call at the end of each loop iteration. */
 void route_replies_turn(struct broker *broker);
 
 #endif

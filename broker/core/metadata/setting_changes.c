@@ -8,7 +8,8 @@
 #include "common/base/config_value.h"
 #include "common/remoting/names.h"
 
-/* Release 0.3 stored a slip of the unit as readily as a value that was meant. */
+/* Warns of a value so small that its unit may be a mistake. Release 0.3 stored such values without
+ * a check. */
 static void warn_if_small(const struct broker *broker, enum live_key key)
 {
     const struct config_key *declared = live_key_declaration(broker->settings, key);
@@ -55,7 +56,8 @@ void setting_changes_follow(struct broker *broker)
         broker->live.unread_index = unread_index;
         read_values(broker);
     }
-    // A proposal may be rejected or dropped, so this repeats until the topic exists.
+    // A proposal may be rejected or dropped, so the template topic is proposed again until it
+    // exists.
     if (broker->metadata->template_due) {
         broker->metadata->template_due =
             broker_leads(broker) && system_topics_propose_template(broker);
@@ -74,7 +76,8 @@ int32_t setting_changes_routed_permission(const struct broker *broker, const str
 {
     const struct live_settings *live = &broker->live;
     int32_t permission = permission_in_route(live, topic->perm);
-    // Producers send a new topic's first message to the writable queues of the template.
+    // If automatic topic creation is turned off, route the template topic as not writable.
+    // Producers send a new topic's first message to the template's writable queues.
     bool closed = live_is_set(live, LIVE_AUTO_CREATE_TOPIC) && !live_auto_create_topic(live) &&
                   slice_equals_text(name_slice(&topic->name), TOPIC_DEFAULT);
     return closed ? permission & ~PERM_WRITE : permission;

@@ -7,10 +7,11 @@
 
 struct broker;
 
-/* Bring broker->live up to date. Call when the machine was replaced, and each tick. */
+/* Brings broker->live up to date. Call on each tick, and when the state machine has been
+ * replaced. */
 void setting_changes_follow(struct broker *broker);
 
-/* Call for each applied operation, before its waiter. */
+/* Call for each applied operation, before its waiter is called. */
 void setting_changes_on_result(struct broker *broker, const struct operation *operation);
 
 /* A topic's permission as routes show it. */

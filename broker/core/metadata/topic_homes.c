@@ -19,7 +19,7 @@ static bool keeps_order(const struct topic_spec *spec)
            topic_attributes_have(spec->attributes, "\"message.type\":\"FIFO\"");
 }
 
-/* Why the configuration contradicts itself; NULL if it does not. */
+/* Returns why this configuration cannot be idempotent as it asks, or NULL if it is valid. */
 static const char *flaw_of(const struct broker *broker, const struct topic_spec *spec,
                            struct idempotence next)
 {
@@ -47,13 +47,15 @@ static const char *flaw_of(const struct broker *broker, const struct topic_spec 
     return NULL;
 }
 
-/* Another home would store the keys again that this one remembers. */
+/* Checks that this broker group may stop holding the topic's idempotency keys. All of them must
+ * have expired, or another group would accept their messages a second time. */
 static enum status check_leaving(const struct broker *broker, struct request *request,
                                  const struct topic *topic, struct idempotence now)
 {
     uint64_t until_ms = machine_keys_until_ms(broker->machine, topic);
     uint64_t now_ms = broker_now_ms(broker);
-    // A dry run of --off has not removed the window in its first step.
+    // A dry run of `topic idempotent --off` skips this check, because its first step has not really
+    // removed the deduplication window.
     if (now.window_s > 0 && !broker->proposer.rehearsing) {
         return request_fail(
             request, STATUS_INVALID_ARGUMENT,
@@ -66,7 +68,8 @@ static enum status check_leaving(const struct broker *broker, struct request *re
                               (until_ms - now_ms + SECOND_MS - 1) / SECOND_MS);
 }
 
-/* Why this group cannot become a home; NULL if it can. The topic is NULL if it is new. */
+/* Returns why this broker group cannot start to hold the topic's idempotency keys, or NULL if it
+ * can. `topic` is NULL for a new topic. */
 static const char *bar_to_joining(const struct broker *broker, const struct request *request,
                                   const struct topic *topic)
 {

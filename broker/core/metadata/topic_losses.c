@@ -9,13 +9,15 @@ static bool shortens_retention(struct slice before, struct slice after, uint64_t
     uint64_t old_ms = reserve_time_in_effect(before, default_ms);
     uint64_t new_ms = reserve_time_in_effect(after, default_ms);
     if (new_ms == RESERVE_DEFAULT) {
-        // Even an equal default is less: it does not protect against the size and disk limits.
+        // Going back to the default retention counts as shortening even if the time is equal,
+        // because the default does not protect messages against the size and disk limits.
         return old_ms != RESERVE_DEFAULT && old_ms >= usual_ms;
     }
     return new_ms < (old_ms == RESERVE_DEFAULT ? usual_ms : old_ms);
 }
 
-/* Closing a topic's queues skips the steps at which a withdrawal waits for clients. */
+/* Whether the change starts or hastens the topic's removal from this broker group. Closing its
+ * queues by hand counts, because that skips the steps at which a withdrawal waits for clients. */
 static bool advances_withdrawal(const struct topic *known, const struct topic_spec *spec)
 {
     int32_t old_s = 0;

@@ -4,8 +4,8 @@
 
 #include "broker/machine/machine.h"
 
-/* NULL, or a static phrase that names the part of the change that can. `default_ms` is the broker
- * group's retention; 0: unlimited. */
+/* Returns a static phrase that names the part of the change that can delete messages, or NULL if
+ * none can. `default_ms` is the broker group's retention; 0 means unlimited. */
 const char *topic_change_loss(const struct topic *known, const struct topic_spec *spec,
                               uint64_t default_ms);
 

@@ -3,7 +3,8 @@
 #include "broker/core/broker.h"
 #include "broker/core/observe/progress_watch.h"
 
-/* Nobody can consume from a mirror, or commit an offset while the log is full. */
+/* Whether this replica judges consumers. It does not in a mirror, from which nobody can consume, or
+ * while the log is full, when nobody can commit an offset. */
 static bool is_watching(const struct broker *broker)
 {
     return broker_drives(broker) && !broker->group->metadata && !broker->log_full;

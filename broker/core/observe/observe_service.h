@@ -1,4 +1,7 @@
-/* Watches applications for mistakes (decision 0121). Soft state. Loop thread only. */
+/* Watches applications for mistakes, such as stuck consumers or unanswered transactions (decision
+ * 0121). The leader follows consumers' offsets in the background. On request, a "survey" examines
+ * them and the other state, and writes a report of observations. Not replicated. Loop thread
+ * only. */
 #ifndef BROKER_CORE_OBSERVE_OBSERVE_SERVICE_H
 #define BROKER_CORE_OBSERVE_OBSERVE_SERVICE_H
 
@@ -7,8 +10,8 @@
 
 extern const struct service observe_service;
 
-/* Appends a report (common/remoting/diagnosis/observations.h), with `leads` if it covers the whole
- * broker group. It changes nothing, and must run within an attempt (store_reads.h). */
+/* Appends a report (common/remoting/diagnosis/observations.h). Its member `leads` says whether it
+ * covers the whole broker group. Changes nothing, and must run within store_attempt(). */
 void observe_report(struct broker *broker, struct buf *out);
 
 #endif

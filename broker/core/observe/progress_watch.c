@@ -12,7 +12,9 @@
 enum {
     QUEUES_PER_TICK = 1024,
     PASSES_PER_DELAY = 30,
-    WATCHED_SIZE_MAX = LIMITS_PICK(8192, 16) * 1024, /* Further pairs are not watched. */
+    /* The most bytes for watching consumers. Beyond that, further pairs of consumer group and topic
+     * are not watched. */
+    WATCHED_SIZE_MAX = LIMITS_PICK(8192, 16) * 1024,
 };
 
 static size_t size_of(int32_t queue_count)
@@ -38,14 +40,16 @@ void progress_watch_clear(struct progress_watch *watch)
     *watch = (struct progress_watch){0};
 }
 
-/* One visit of the scan. */
+/* The scan's context while it visits one consumer group on one topic. */
 struct look {
     struct broker *broker;
     struct slice group;
     const struct topic *topic;
     uint64_t now_ms;
     uint64_t delay_ms;
-    bool locks; /* Several members divide the queues, and at least one of them is orderly. */
+    /* Every queue should be locked: several consumers share the queues, and at least one is
+     * orderly. */
+    bool locks;
 };
 
 static int64_t offset_of(const struct look *look, int32_t queue_id)
@@ -122,7 +126,8 @@ static void watch_owner(const struct look *look, struct queue_watch *watch,
                                                    : watch->unlocked_ms;
 }
 
-/* NULL if there is no capacity for it. */
+/* Starts to watch a consumer group on a topic. Returns NULL if WATCHED_SIZE_MAX would be
+ * exceeded. */
 static struct pair_watch *pair_new(const struct look *look, const uint64_t key[2])
 {
     struct progress_watch *watch = look->broker->progress_watch;
@@ -132,7 +137,7 @@ static struct pair_watch *pair_new(const struct look *look, const uint64_t key[2
     }
     struct pair_watch *pair = mem_zalloc(size_of(count));
     memcpy(pair->key, key, sizeof pair->key);
-    (void)name_set(&pair->group, look->group); // The state has only valid names.
+    (void)name_set(&pair->group, look->group); // Cannot fail: stored names are valid.
     pair->topic = look->topic->name;
     pair->changed_ms = look->now_ms;
     pair->queue_count = count;
@@ -175,7 +180,8 @@ static void visit(void *context, struct slice group, struct slice topic, uint64_
     bool unmatched = has_unmatched_filter(look, members);
     bool has_news = pair != NULL && pair->caught_up_ms != 0 &&
                     look->now_ms - pair->caught_up_ms < look->delay_ms;
-    // One that has just emptied its queues gets a last look, which may show that it was behind.
+    // A consumer group that has just emptied its queues is examined once more, which may show that
+    // it was behind.
     bool had_backlog = pair != NULL && pair->messages > 0;
     if (messages == 0 && !had_backlog && !has_news && !unmatched && !look->locks &&
         !is_overtaken(look)) {

@@ -4,7 +4,8 @@ void survey_put_members(struct survey *survey, const struct client_group *group)
 {
     struct host hosts[OBSERVED_CLIENTS_MAX];
     size_t count = 0;
-    // A client has a connection to each replica: those behind followers only repeat it.
+    // List connections behind followers only if there are no direct ones. A client connects to each
+    // replica, so they would only repeat the same clients.
     for (int behind = 0; group != NULL && count == 0 && behind <= 1; behind++) {
         LIST_FOREACH(at, &group->members)
         {

@@ -1,4 +1,5 @@
-/* What the members of consumer groups get wrong, as far as their heartbeats and rates tell. */
+/* Reports the mistakes of consumers that their heartbeats and rates reveal, such as shared client
+ * ids, differing subscriptions and retry storms. */
 #include "broker/core/broker.h"
 #include "broker/core/observe/survey.h"
 #include "broker/core/stats/delivered.h"
@@ -8,11 +9,15 @@
 #include <stdlib.h>
 
 enum {
-    SILENT_MS = 45000,    /* Clients send a heartbeat every 30 s. */
-    SETTLE_DIVISOR = 6,   /* Of findingDelayMs: members subscribe and leave one after the other. */
-    FAILURES_MIN = 5,     /* In a minute, in one broker group. */
-    SHOWN_MAX = 4,        /* Subscriptions of one member, */
-    EXPRESSION_MAX = 128, /* and bytes of each filter. */
+    /* A consumer that is silent for longer is ignored. Clients send a heartbeat every 30 s. */
+    SILENT_MS = 45000,
+    /* A consumer is judged only once it has been unchanged for findingDelayMs divided by this,
+     * because the members of a group subscribe and leave one after the other. */
+    SETTLE_DIVISOR = 6,
+    /* The fewest failed deliveries per minute, in one broker group, that count as a retry storm. */
+    FAILURES_MIN = 5,
+    SHOWN_MAX = 4,        /* The most subscriptions shown for one consumer. */
+    EXPRESSION_MAX = 128, /* The most bytes shown of each filter expression. */
 };
 
 struct members {
@@ -34,13 +39,15 @@ static bool is_settled(const struct survey *survey, const struct membership *mem
            survey->now_ms - active_ms(member) <= SILENT_MS;
 }
 
-/* The connection of a client that has lost its host stays open beside that of its successor. */
+/* Whether each consumer has been active since the other last changed. This rules out a dead
+ * connection: if a client loses its host, its connection stays open beside its successor's. */
 static bool coexist(const struct membership *a, const struct membership *b)
 {
     return active_ms(a) >= b->habits.changed_ms && active_ms(b) >= a->habits.changed_ms;
 }
 
-/* The caller frees `all`. */
+/* Returns the group's consumers that are active and have not changed recently. The caller frees
+ * `all`. */
 static struct members settled_members(const struct survey *survey, const struct client_group *group)
 {
     struct members members = {.group = group, .name = name_slice(&group->name)};
@@ -70,8 +77,9 @@ static bool divides_queues(const struct membership *member)
     return member->habits.mode == CONSUMES_BY_PUSH || member->habits.mode == CONSUMES_BY_PULL;
 }
 
-/* Returns how many different ids divide the queues among them. Other consumers may share an id:
- * Java's broadcasting ones do by default, and a gRPC client comes through several gateways. */
+/* Reports client ids that are shared by consumers which divide the queues among them, and returns
+ * the number of distinct ids. Other consumers may share an id: Java's broadcasting ones do by
+ * default, and a gRPC client comes through several gateways. */
 static size_t survey_ids(struct survey *survey, const struct members *members)
 {
     struct map ids = {0};
@@ -109,7 +117,8 @@ static bool is_among(const struct subscription_data *wanted, const struct consum
     return false;
 }
 
-/* NULL if its heartbeat was not kept. Close `body` in any case. */
+/* Decodes the consumer's subscriptions from its last heartbeat. Returns NULL if that was not kept.
+ * The caller closes `body` in any case. */
 static const struct consumer_data *announced_by(const struct membership *member, struct body *body)
 {
     struct heartbeat heartbeat;
@@ -126,7 +135,7 @@ static const struct consumer_data *announced_by(const struct membership *member,
     return NULL;
 }
 
-/* As "CLIENT: TOPIC (FILTER)", for what the other member lacks. */
+/* Writes the subscriptions that are in `own` but not in `other`, as "CLIENT: TOPIC (FILTER)". */
 static void put_own_subscriptions(struct json_writer *json, const struct membership *member,
                                   const struct consumer_data *own,
                                   const struct consumer_data *other)
@@ -171,7 +180,8 @@ static void put_difference(struct survey *survey, const struct membership *a,
     body_close(&bodies[1]);
 }
 
-/* A pop names its own topic, so only different filters on the same topics do harm. */
+/* Whether two consumers' subscriptions differ in a harmful way. A pop names its own topic, so for
+ * pop consumers only different filters on the same topics do harm. */
 static bool subscribe_differently(const struct member_habits *a, const struct member_habits *b)
 {
     return a->topics != 0 && b->topics != 0 && a->filters != b->filters &&
@@ -233,7 +243,9 @@ static void survey_failures(struct survey *survey, const struct members *members
     }
 }
 
-/* Other broker groups may have the topic, or more queues of it: that is for the reader to judge. */
+/* Reports a subscribed topic that is missing, has too few queues, or causes many retries. Other
+ * broker groups may have the topic or more queues of it, so the report's reader combines their
+ * observations. */
 static void survey_subscription(struct survey *survey, const struct members *members,
                                 struct slice name, size_t dividers)
 {
@@ -264,7 +276,8 @@ static void survey_group(struct survey *survey, const struct members *members)
 {
     size_t dividers = survey_ids(survey, members);
     survey_habits(survey, members);
-    // A rolling restart may start new members before it stops old ones.
+    // Do not count consumers that have just joined: a rolling restart may start new ones before it
+    // stops the old ones.
     for (size_t i = 0; i < members->count; i++) {
         dividers -= dividers > 0 && survey->now_ms - members->all[i]->joined_ms < survey->delay_ms;
     }

@@ -1,4 +1,4 @@
-/* Reports what channel/client_mishaps.h has noted. */
+/* Reports the clients' mistakes that channel/client_mishaps.h has recorded as they happened. */
 #include "broker/core/broker.h"
 #include "broker/core/channel/client_mishaps.h"
 #include "broker/core/observe/survey.h"
@@ -6,7 +6,8 @@
 
 #include <ctype.h>
 
-/* In a rolling restart each member joins once, and after a failover once more. */
+/* How many joins count as churn in a consumer group. Some are normal: each consumer joins once in a
+ * rolling restart, and once more after a failover. */
 enum { CHURN_JOINS_MIN = 10, CHURN_JOINS_PER_MEMBER = 3 };
 
 static bool is_reported(const struct mishap *mishap)
@@ -45,8 +46,9 @@ static int folded(uint8_t byte)
     return byte == '-' ? '_' : tolower(byte);
 }
 
-/* Do they differ only in case, in "-" for "_", and by one letter or one swap of two? Names that
- * differ in a digit or are very short, such as orders1 and orders2, are a series and no typo. */
+/* Whether the names differ only in case, in "-" for "_", and by one letter or one swap of two
+ * letters. Very short names, and names that differ in a digit, such as orders1 and orders2, are
+ * taken for a series and not for a typo. */
 static bool looks_mistyped(struct slice a, struct slice b)
 {
     enum { SIZE_MIN = 5 };
@@ -57,7 +59,8 @@ static bool looks_mistyped(struct slice a, struct slice b)
         a = slice_from(a, 1);
         b = slice_from(b, 1);
     }
-    bool last = true; // TopicA and TopicB are a series, too.
+    // Names that differ only in the last letter, such as TopicA and TopicB, are no typo.
+    bool last = true;
     while (a.size > 0 && b.size > 0 && folded(a.data[a.size - 1]) == folded(b.data[b.size - 1])) {
         a.size--;
         b.size--;
@@ -114,7 +117,7 @@ void survey_mistyped_topics(struct survey *survey)
         struct slice name = mishap->event.name;
         const struct topic *topic = machine_topic_find(broker->machine, name);
         uint64_t age_ms = survey->now_ms - mishap->first_ms;
-        // A consumer finds a new topic within 30 s.
+        // A very new topic is skipped, because its consumers may need 30 s to find it.
         if (topic == NULL || age_ms < survey->delay_ms ||
             age_ms > CREATION_MEMORY_DELAYS * survey->delay_ms || is_read(broker, name)) {
             continue;

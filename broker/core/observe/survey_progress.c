@@ -15,12 +15,12 @@ struct view {
     struct survey *survey;
     const struct pair_watch *pair;
     const struct topic *topic;
-    const struct client_group *members; /* Or NULL. */
+    const struct client_group *members; /* NULL if no consumer is connected. */
     struct slice group;
     bool pops;
 };
 
-/* The time since `since_ms`; 0 for 0. */
+/* The time since `since_ms`, or 0 if `since_ms` is 0. */
 static uint64_t age_of(const struct view *view, uint64_t since_ms)
 {
     return since_ms == 0 ? 0 : view->survey->now_ms - since_ms;
@@ -41,7 +41,7 @@ static bool begin(const struct view *view, enum observation_kind kind)
     return true;
 }
 
-/* Ends it with a number and the group's members. */
+/* Ends the open observation with one number and the consumers' addresses. */
 static void end_with(const struct view *view, const char *key, int64_t number)
 {
     json_member_int(&view->survey->report.json, key, number);
@@ -49,7 +49,7 @@ static void end_with(const struct view *view, const char *key, int64_t number)
     observation_end(&view->survey->report);
 }
 
-/* TOPIC/BROKER/QUEUE, and @OFFSET unless that is negative. */
+/* Writes a queue as TOPIC/BROKER/QUEUE, followed by @OFFSET unless the offset is negative. */
 static void put_queue(const struct view *view, int32_t id, int64_t offset)
 {
     struct buf text = {0};
@@ -62,8 +62,8 @@ static void put_queue(const struct view *view, int32_t id, int64_t offset)
     buf_close(&text);
 }
 
-/* The connection that has lately pulled from the queue or committed there; NULL. A push consumer
- * commits every 5 s, even when it is stuck. */
+/* Returns the connection that has recently pulled from the queue or committed an offset in it, or
+ * NULL. A push consumer commits every 5 s, so it is found even when it is stuck. */
 static const struct channel *owner_of(const struct view *view, int32_t id)
 {
     const struct broker *broker = view->survey->broker;
@@ -82,7 +82,8 @@ static bool is_held(const struct view *view, int32_t id)
                       : owner_of(view, id) != NULL;
 }
 
-/* The queues that stand still, and that a consumer holds or does not. */
+/* Reports the queues whose offsets do not move although messages wait: with `held`, those that a
+ * consumer is working on; otherwise those that no consumer reads. */
 static void survey_still(const struct view *view, bool held)
 {
     struct json_writer *json = &view->survey->report.json;
@@ -131,8 +132,9 @@ static void survey_still(const struct view *view, bool held)
     observation_end(&view->survey->report);
 }
 
-/* Must every queue move? A pull consumer commits when it likes, a pop takes a retry only for the
- * topic that it reads, and a low priority waits for the higher ones. */
+/* Whether a queue whose offset stands still indicates a fault. It does not if a pull consumer
+ * commits when it likes, in a retry topic (a pop takes only its own topic's retries), or in a
+ * priority topic (low priorities wait for higher ones). */
 static bool must_move(const struct view *view)
 {
     LIST_FOREACH(at, &view->members->members)
@@ -145,7 +147,7 @@ static bool must_move(const struct view *view)
            !topic_attributes_have(buf_slice(&view->topic->attributes), TOPIC_TYPE_PRIORITY);
 }
 
-/* The queue with nine tenths of the topic's messages in this broker group; -1. */
+/* Returns the queue that has nine tenths of the topic's messages in this broker group, or -1. */
 static int32_t hot_queue(const struct view *view)
 {
     int64_t total = 0;
@@ -165,7 +167,8 @@ static void survey_lag(const struct view *view)
     bool late = false;
     for (int32_t id = 0; id < view->pair->queue_count; id++) {
         const struct queue_watch *watch = &view->pair->queues[id];
-        // A consumer that assigns its own queues never commits in the others.
+        // Ignore queues without an offset: a consumer that assigns itself some queues never commits
+        // in the others.
         late |= watch->offset >= 0 && (watch->was_late || age_of(view, watch->mark_ms) >=
                                                               LAG_DELAYS * view->survey->delay_ms);
     }
@@ -180,7 +183,8 @@ static void survey_lag(const struct view *view)
     end_with(view, "messages", (int64_t)view->pair->messages);
 }
 
-/* Messages that were deleted before the group's offset reached them, and those that wait. */
+/* Reports messages that were deleted before the consumer group reached them, and a backlog whose
+ * consumers are offline. */
 static void survey_abandoned(const struct view *view)
 {
     const struct pair_watch *pair = view->pair;
@@ -197,7 +201,8 @@ static void survey_abandoned(const struct view *view)
     if (missed > 0 && begin(view, OBSERVED_MESSAGES_MISSED)) {
         end_with(view, "messages", missed);
     }
-    // Consumers behind Apache's proxy send no heartbeats here, but their offsets move.
+    // The group counts as offline only if its offsets stand still too, because consumers behind
+    // Apache's proxy send no heartbeats here.
     if (view->members == NULL && waits && pair->messages > 0 &&
         (pair->moved_ms == 0 || has_lasted(view, pair->moved_ms)) &&
         begin(view, OBSERVED_CONSUMERS_OFFLINE)) {
@@ -205,7 +210,8 @@ static void survey_abandoned(const struct view *view)
     }
 }
 
-/* One member locks its queues, and another consumes without a lock. */
+/* Reports a consumer group in which one consumer locks its queues (orderly) while another consumes
+ * without a lock. */
 static void survey_ordering(const struct view *view)
 {
     const struct channel *orderly = NULL;
@@ -290,7 +296,8 @@ void survey_progress(struct survey *survey)
             .group = name_slice(&pair->group),
         };
         if (!survey_spend(survey, (size_t)pair->queue_count)) {
-            // The reader must not conclude that the other groups are not catching up.
+            // Mark these observations as truncated, so that the report's reader does not conclude
+            // that the remaining consumer groups are not catching up.
             survey->report.counts[OBSERVED_CATCHING_UP] = OBSERVATIONS_PER_KIND_MAX + 1;
             return;
         }

@@ -1,11 +1,12 @@
-/* What the producers of transactions get wrong. */
+/* Reports the mistakes of transactional producers, such as transactions that stay undecided, expire
+ * or are contradicted. */
 #include "broker/core/broker.h"
 #include "broker/core/observe/survey.h"
 #include "broker/core/txn/txn_service.h"
 #include "broker/machine/transactions/contradictions.h"
 
 enum {
-    SAMPLES_MAX = 8, /* Pending transactions of one producer group. */
+    SAMPLES_MAX = 8, /* The most pending transactions examined per producer group. */
     UNDECIDED_CHECKS = 3,
     RECORDS_MAX = 64,
     TOPICS_SHOWN_MAX = 8,
@@ -16,7 +17,7 @@ static const struct client_group *producers_of(const struct survey *survey, stru
     return channels_group(&survey->broker->channels, MEMBER_PRODUCER, group);
 }
 
-/* `topic` may be empty. */
+/* Adds an observation about a producer group. `topic` may be empty. */
 static void put(struct survey *survey, enum observation_kind kind, struct slice group,
                 struct slice topic, uint64_t count)
 {
@@ -43,14 +44,16 @@ static bool has_other_service(const struct survey *survey, struct slice group, s
     return false;
 }
 
-/* Why an old transaction is still pending; OBSERVATION_KINDS if that is no mistake. */
+/* Returns why an old transaction is still pending, or OBSERVATION_KINDS if no mistake is the
+ * cause. */
 static enum observation_kind diagnose(const struct survey *survey, const struct transaction *half)
 {
     const struct broker *broker = survey->broker;
     struct slice group = name_slice(&half->group->name);
     struct slice topic = name_slice(&half->topic->name);
     if (!respondents_exist(broker, half, topic)) {
-        // An idle producer needs up to a minute to find a new leader.
+        // A new leader waits before it reports producers as offline: an idle producer needs up to a
+        // minute to find it.
         bool found = survey->now_ms - broker->led_since_ms >= 2 * survey->delay_ms;
         bool overdue = half->due.due + survey->delay_ms <= broker_now_ms(broker);
         return found && overdue ? OBSERVED_PRODUCERS_OFFLINE : OBSERVATION_KINDS;
@@ -150,7 +153,8 @@ void survey_transactions(struct survey *survey)
         if (!survey_spend(survey, 1)) {
             return;
         }
-        // A halted commit has a finding of its own: its producer has answered.
+        // Leave out halted commits, which wait for an operator. Their producer has responded, and
+        // they have a finding of their own.
         if (group->expired_count > group->halted_count) {
             put(survey, OBSERVED_TRANSACTIONS_EXPIRED, node->key, (struct slice){0},
                 group->expired_count - group->halted_count);

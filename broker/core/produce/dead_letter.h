@@ -1,4 +1,5 @@
-/* Dead-letter messages of consumers that pop (process_send_back.c). Loop thread only. */
+/* Moves the messages of pop consumers to the dead-letter topic. Implemented in process_send_back.c.
+ * Loop thread only. */
 #ifndef BROKER_CORE_PRODUCE_DEAD_LETTER_H
 #define BROKER_CORE_PRODUCE_DEAD_LETTER_H
 
@@ -11,8 +12,9 @@ WARN_UNUSED enum status dead_letter_propose(struct broker *broker,
                                             const struct operation_dead_letter *popped,
                                             uint32_t deliveries, const struct waiter *waiter);
 
-/* Its first half, for another operation: begins as proposer_begin() does, and appends to *letter
- * the message that the operation is to store. */
+/* The first half of dead_letter_propose(), for a caller that writes another operation. Calls
+ * proposer_begin(), and appends to *letter the dead-letter message that the operation is to
+ * store. */
 WARN_UNUSED enum status dead_letter_begin(struct broker *broker, struct slice group,
                                           struct slice stored, uint32_t deliveries,
                                           struct buf **entry, struct buf *letter);

@@ -1,4 +1,5 @@
-/* RAFTMQ_REFILL and RAFTMQ_REFILL_LITE: `raftmq restore topic` brings a topic's messages. */
+/* RAFTMQ_REFILL and RAFTMQ_REFILL_LITE, with which `raftmq restore topic` writes a topic's restored
+ * messages back into a broker group. */
 #include "broker/core/broker.h"
 #include "broker/core/produce/processors.h"
 #include "broker/machine/state/feature.h"
@@ -7,7 +8,8 @@
 static void on_refilled(struct broker *broker, const struct waiter *waiter,
                         const struct operation *operation, const struct operation_result *result)
 {
-    // The queue ends behind these messages if the request is repeated after a lost response.
+    // If the queue already ends just after these messages, the request was repeated after a lost
+    // response, and counts as a success.
     bool repeated = operation != NULL && result->status == STATUS_MIRROR_OFFSET &&
                     (uint64_t)result->message.queue_offset == waiter->number;
     broker_reply_status(broker, &waiter->to, repeated ? STATUS_OK : result->status, NULL);
@@ -44,7 +46,8 @@ static enum status begin(struct broker *broker, struct request *request, struct 
     if (topic == NULL) {
         return STATUS_TOPIC_UNKNOWN;
     }
-    // Among a producer's messages, old store times would break the search by time.
+    // The topic must be closed to clients: restored messages have old store times, which would
+    // break the search by time if they were mixed with a producer's.
     if (topic->perm != 0) {
         return request_fail(request, STATUS_NO_PERMISSION,
                             "only a topic that is neither readable nor writable can be refilled");

@@ -1,4 +1,6 @@
-/* Sends, timers and recalls: their soft state. Loop thread only. */
+/* Serves producers: sends, timers (delayed messages) and recalls. A send is validated, encoded once
+ * into the open batch, and answered when it is applied; start with process_send.c. This service
+ * holds the state around sends that is not replicated. Loop thread only. */
 #ifndef BROKER_CORE_PRODUCE_PRODUCE_SERVICE_H
 #define BROKER_CORE_PRODUCE_PRODUCE_SERVICE_H
 

@@ -20,8 +20,11 @@
 
 enum {
     RECALLS_MAX = 32768,
-    ASKING_MAX = 128,    /* Claims share the connections to other groups. */
-    RETRY_FOR_MS = 2000, /* Below a producer's usual timeout. */
+    /* The most recalls that ask other broker groups at once. Transactions' claims share those
+     * connections. */
+    ASKING_MAX = 128,
+    /* How long a failed step is retried; less than a producer's usual timeout. */
+    RETRY_FOR_MS = 2000,
     RECEIPT_WAIT_MS = RECEIPT_HOLD_MS + 900,
     TRACES_PER_STEP = 256,
     STEPS_PER_TURN = 256,
@@ -31,30 +34,32 @@ enum {
 enum stage { STAGE_IDENTIFY, STAGE_BAN, STAGE_SEARCH, STAGE_ASK };
 
 struct recall {
-    struct list link; /* In no list while it waits for a callback. */
+    /* In one of the recaller's lists, or in none while the recall waits for a callback. */
+    struct list link;
     struct broker *broker;
     recaller_cb *done;
     void *context;
     enum stage stage;
     bool for_peer;
-    bool process_known;   /* Of its key. */
-    struct buf refusal;   /* Why a copy may be delivered; empty: none is. */
-    uint64_t deadline_ms; /* Monotonic; from its first failure on. */
+    bool process_known; /* The result of machine_key_process_known() for the timer's key. */
+    /* Why the recall fails: a copy may still be delivered. Empty if there is no such copy. */
+    struct buf refusal;
+    uint64_t deadline_ms; /* Monotonic time at which retries end. 0 until the first failure. */
     struct name topic;
     struct operation_revoke timer;
     uint64_t banned_at;
-    struct timer_trace passed; /* The search is done up to here, */
-    struct timer_trace trace;  /* and examines this one. */
+    struct timer_trace passed; /* The last timer that the search for copies has finished with. */
+    struct timer_trace trace;  /* The timer that the search for copies is examining. */
     bool trace_waits;
-    enum timer_answer answer; /* Of that one. */
+    enum timer_answer answer; /* What became of the response to the send of the examined timer. */
     size_t unanswered;
-    struct name silent; /* A group that has not confirmed. */
+    struct name silent; /* A broker group that has not confirmed the recall. */
     uint8_t key[];
 };
 
 struct recaller {
     struct list ready;
-    struct list resting; /* Until the next tick. */
+    struct list resting; /* Recalls that retry a step at the next tick. */
     struct list to_ask;
     size_t count;
     size_t asking;
@@ -84,7 +89,8 @@ static const char *refusal_of(const struct operation_revoke *timer)
 
 #define NO_REASON slice_of(NULL, 0)
 
-/* The first reason stands. Without one, it is the usual one. */
+/* Marks the recall as failed, unless it already has a reason. An empty `reason` selects the default
+ * text. */
 static void refuse(struct recall *recall, struct slice reason)
 {
     if (recall->refusal.size == 0) {
@@ -93,7 +99,8 @@ static void refuse(struct recall *recall, struct slice reason)
     }
 }
 
-/* Removing the traced timer might lose a message, and success might be false. */
+/* Fails the recall because the examined timer may be either a retry or a separate send, and names
+ * its handle. Removing it might lose a message, and reporting success might be false. */
 static void refuse_in_doubt(struct recall *recall)
 {
     const struct name *group = &recall->broker->group->name;
@@ -114,7 +121,9 @@ static void refuse_in_doubt(struct recall *recall)
 static void finish(struct recall *recall, enum status status)
 {
     struct buf *remark = &recall->refusal;
-    if (recall->silent.size > 0) { // First, because only a repeat removes that group's copies.
+    // A broker group that has not responded is reported before any other reason, because only a
+    // repeated recall removes its copies.
+    if (recall->silent.size > 0) {
         buf_clear(remark);
         buf_printf(remark,
                    "%s has not responded, so a copy may still be delivered; repeat the request",
@@ -128,7 +137,8 @@ static void finish(struct recall *recall, enum status status)
     free(recall);
 }
 
-/* Callbacks may come within apply, so the next step waits for the end of the turn. */
+/* Queues the recall for its next stage. That runs at the end of the loop iteration, because the
+ * caller may be a callback within apply. */
 static void go_on(struct recall *recall, enum stage stage)
 {
     struct broker *broker = recall->broker;
@@ -141,7 +151,8 @@ static void go_on(struct recall *recall, enum stage stage)
     }
 }
 
-/* Repeats its stage, or fails with this status if that has not helped. */
+/* Repeats the recall's stage at the next tick. After RETRY_FOR_MS, fails the recall with
+ * `status`. */
 static void retry(struct recall *recall, enum status status)
 {
     uint64_t now_ms = clock_monotonic_ms(recall->broker->ports->clock);
@@ -159,13 +170,15 @@ static void on_revoked(struct broker *broker, const struct waiter *waiter,
                        const struct operation *operation, const struct operation_result *result)
 {
     struct recall *recall = waiter->context;
-    if (result->status == STATUS_NOT_FOUND) { // It has just fired, or another recall was faster.
+    // The timer has just fired, or another recall was faster.
+    if (result->status == STATUS_NOT_FOUND) {
         recall->stage = recall->stage == STAGE_BAN ? STAGE_IDENTIFY : STAGE_SEARCH;
         retry(recall, result->status);
     } else if (result->status != STATUS_OK) {
         finish(recall, result->status);
     } else if (operation == NULL) {
-        finish(recall, STATUS_NOT_LEADER); // This replica may lack copies from before the ban.
+        // This replica has not applied the REVOKE, so its search could miss earlier copies.
+        finish(recall, STATUS_NOT_LEADER);
     } else {
         if (recall->stage == STAGE_BAN) {
             recall->banned_at = result->message.position;
@@ -205,7 +218,7 @@ static void ban(struct recall *recall)
     revoke_at(recall, recall->timer.position);
 }
 
-/* False unless it has the recall's topic and key. */
+/* Decodes a message. Returns false unless it has the recalled timer's topic and key. */
 static bool decode_named(const struct recall *recall, struct slice bytes, struct message *message)
 {
     struct slice key;
@@ -216,7 +229,8 @@ static bool decode_named(const struct recall *recall, struct slice bytes, struct
            slice_equals(key, recall->timer.key);
 }
 
-/* Producers choose born times, so the difference wraps. */
+/* The time from a message's birth to its storage. Producers choose born times, so the subtraction
+ * is unsigned and may wrap. */
 static int64_t lag_of(const struct message *message)
 {
     return (int64_t)((uint64_t)message->store_time_ms - (uint64_t)message->born_time_ms);
@@ -246,7 +260,8 @@ static void on_timer_read(struct broker *broker, void *context, enum status stat
     }
 }
 
-/* Learns what the timer is: from its message, or from the REVOKE of an earlier request. */
+/* Finds the recalled timer's content and times: from its message, or from the REVOKE of an earlier
+ * request. */
 static bool attempt_identify(struct broker *broker, void *context)
 {
     struct recall *recall = context;
@@ -281,7 +296,8 @@ static bool attempt_identify(struct broker *broker, void *context)
     return true;
 }
 
-/* Of the traced message, if it is equal. */
+/* Judges whether the examined timer, whose content equals the recalled one's, is a retry or a
+ * separate send. */
 static enum likeness likeness_of(const struct recall *recall, int64_t born_ms, uint64_t stored_ms)
 {
     const struct timer_trace *trace = &recall->trace;
@@ -298,7 +314,9 @@ static enum likeness likeness_of(const struct recall *recall, int64_t born_ms, u
     });
 }
 
-/* A deliberate repeat was acknowledged before the recalled timer was sent. */
+/* Whether to wait for a receipt, the log's proof that the examined timer was acknowledged. A
+ * deliberate repeat was acknowledged before the recalled timer was sent, so the wait ends soon
+ * after both were stored. */
 static bool may_get_receipt(const struct recall *recall)
 {
     uint64_t recalled_ms = (uint64_t)recall->timer.born_ms + (uint64_t)recall->timer.lag_ms;
@@ -308,7 +326,9 @@ static bool may_get_receipt(const struct recall *recall)
            broker_now_ms(recall->broker) < later_ms + RECEIPT_WAIT_MS;
 }
 
-/* Where the key names the message, the recall has the digest of that name. */
+/* Whether a message with this fingerprint counts as equal to the recalled timer. Any does if the
+ * recall goes by key, or if the topic deduplicates by key alone, in which case the timer has the
+ * digest of topic and key. */
 static bool has_content(const struct operation_revoke *timer, const struct fingerprint *print)
 {
     struct message_digest name = name_digest_of(timer->topic, timer->key);
@@ -316,7 +336,8 @@ static bool has_content(const struct operation_revoke *timer, const struct finge
            fingerprints_match(print, &timer->print);
 }
 
-/* Spares the read of a message that its trace shows to be another. */
+/* Whether the examined timer could be a copy, judging by its index row alone. This saves reading
+ * messages that clearly are not. */
 static bool may_be_copy(const struct recall *recall)
 {
     const struct timer_trace *trace = &recall->trace;
@@ -362,12 +383,13 @@ static void on_trace_read(struct broker *broker, void *context, enum status stat
         retry(recall, status);
     } else if (status != STATUS_OK) {
         act_on(recall,
-               LIKENESS_EITHER); // Retention has deleted what would show that it is another.
+               LIKENESS_EITHER); // Retention has deleted the fired timer, so it stays in doubt.
     } else if (!decode_named(recall, slice_of(data, size), &message)) {
         act_on(recall, LIKENESS_OTHER);
     } else if (timer->by_key) {
-        // A cancellation can be held up until its retry has succeeded and the timer is set again.
-        // If two clocks agree on that order, that is as likely as a wrong clock.
+        // A timer that was born and stored after the cancellation was born stays in doubt. The
+        // cancellation may have been delayed while its retry succeeded and the application set the
+        // timer again. If both clocks show that order, this is as likely as a wrong clock.
         bool later =
             message.born_time_ms > timer->born_ms && message.store_time_ms > timer->born_ms;
         act_on(recall, later ? LIKENESS_EITHER : LIKENESS_COPY);
@@ -394,7 +416,7 @@ static enum finding examine_trace(struct recall *recall)
         return FINDING_NONE;
     }
     recall->trace_waits = machine_delayed_find(machine, trace->position, &delayed);
-    if (recall->trace_waits && !delayed.recallable) { // What is committed is delivered.
+    if (recall->trace_waits && !delayed.recallable) { // A committed transaction cannot be recalled.
         return recall->timer.by_key ? FINDING_STAYS : FINDING_NONE;
     }
     bool withdrawn = !recall->trace_waits &&
@@ -421,7 +443,9 @@ static bool attempt_search(struct broker *broker, void *context)
     const struct topic *topic = machine_topic_find(broker->machine, timer->topic);
     uint64_t until_ms = timer->due_ms + (timer->by_key ? TIMER_SLOT_MS : COPY_LATE_MAX_MS);
     bool more = topic != NULL;
-    if (more && timer->by_key && recall->passed.position == 0) { // Before a commit can slip by.
+    // Check pending transactions before the search begins. Otherwise one could commit during the
+    // search and be missed by both.
+    if (more && timer->by_key && recall->passed.position == 0) {
         enum status pending =
             machine_timer_pending(broker->machine, topic, timer->key, timer->due_ms);
         if (pending == STATUS_OVERLOADED) {
@@ -489,7 +513,8 @@ static void on_answer(void *context, const struct command *response)
     struct peer_call *call = context;
     struct recall *recall = call->recall;
     int32_t code = response == NULL ? -1 : response->code;
-    // A group below feature level 4 abstains: recalls must go on working during an upgrade.
+    // STATUS_NOT_SUPPORTED, from a broker group below feature level 4, counts as a confirmation,
+    // because recalls must keep working during an upgrade.
     if (response != NULL && code == status_response_code(STATUS_RECALL_REFUSED)) {
         refuse(recall, response->remark);
     } else if (code != RESPONSE_SUCCESS && code != status_response_code(STATUS_NOT_SUPPORTED)) {
@@ -541,7 +566,8 @@ static void step(struct broker *broker, struct recall *recall)
         ban(recall);
     } else if (recall->stage == STAGE_ASK) {
         broker->produce->recaller->asking++;
-        // A late copy can create the topic in a group that has never held it.
+        // With automatic topic creation, ask every broker group: a late copy can create the topic
+        // in a group that has never held it.
         (live_auto_create_topic(&broker->live) ? twin_holders_find_all : twin_holders_find)(
             broker->txn->twin_holders, &recall->topic, on_holders, recall);
     } else if (machine_timers_indexed(broker->machine)) {

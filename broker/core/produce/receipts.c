@@ -8,15 +8,19 @@
 
 enum {
     HELD_MAX = 262144,
-    SLOW_MS = 250,  /* An application may set a timeout as short as this, */
-    LATE_MS = 2500, /* and no stock client waits much longer. */
+    /* A response that takes this long is marked slow: an application's timeout may be this
+     * short. */
+    SLOW_MS = 250,
+    /* A response that takes this long gets no receipt: no stock client waits much longer. */
+    LATE_MS = 2500,
     RECEIPT_SIZE_ABOUT = 20,
 };
 
 struct held {
     struct receipt receipt;
-    uint64_t channel_id; /* Which must still be open; 0: it need not. */
-    uint64_t ripe_ms;    /* Monotonic. */
+    /* The connection that must still be open when the receipt is logged; 0 if none need be. */
+    uint64_t channel_id;
+    uint64_t ripe_ms; /* Monotonic time from which the receipt may be logged. */
 };
 
 static struct held *held_of(const struct broker *broker, size_t *count)
@@ -62,7 +66,8 @@ static void on_logged(struct broker *broker, const struct waiter *waiter,
     free(receipts);
 }
 
-/* Returns how many it has dealt with. A node that is about to stop does not wait. */
+/* Proposes the receipts that are due, and returns how many it has logged or dropped. On a node that
+ * is about to stop, all are due. */
 static size_t propose(struct broker *broker, const struct held *held, size_t count)
 {
     uint64_t now_ms = broker->draining ? UINT64_MAX : clock_monotonic_ms(broker->ports->clock);

@@ -20,7 +20,7 @@ struct search {
     struct reply_to to;
     struct name client;
     struct host born_host;
-    struct command *reply; /* NULL once it is passed on. */
+    struct command *reply; /* A copy of the reply; NULL once it has been passed on. */
     size_t size;
     size_t references;
 };
@@ -87,7 +87,8 @@ static void pass_on(struct search *search, struct host host)
     enum status status = send_header_decode(reply, &header);
     ASSERT(status == STATUS_OK);
     command_init_request(&request, REQUEST_RAFTMQ_REPLY, 0);
-    request.serialize_type = reply->serialize_type; // Properties need not be UTF-8.
+    // Keep the sender's serialization, because properties need not be UTF-8.
+    request.serialize_type = reply->serialize_type;
     send_header_encode(&header, &numbers, &request);
     command_add(&request, "bornHost", slice_text(host_text(search->born_host, born)));
     request.body = reply->body;
@@ -154,11 +155,13 @@ enum status reply_search(struct broker *broker, struct request *request, struct 
         .size = size,
         .references = 1,
     };
-    (void)name_set(&search->client, client); // A longer id is nobody's.
+    (void)name_set(&search->client, client); // An id that is too long matches no client.
     searches->count++;
     searches->size += size;
     const struct topology *topology = broker->topology;
-    if (topology == NULL) { // Every group has a topic with the cluster's name.
+    // Without a topology, find all broker groups by the topic that each has under the cluster's
+    // name.
+    if (topology == NULL) {
         twin_holders_find_all(broker->txn->twin_holders, &broker->settings->cluster, on_groups,
                               search);
         return STATUS_PENDING;
@@ -175,7 +178,8 @@ enum status reply_search(struct broker *broker, struct request *request, struct 
 void reply_note_asker(struct broker *broker, struct channel *channel, struct slice properties)
 {
     struct slice client;
-    // A message that was stored before has a cluster, and is being forwarded by somebody else.
+    // Ignore a message with PROPERTY_CLUSTER: it has been stored before, so its sender is only
+    // forwarding it and is not the client that awaits the reply.
     if (channel->client_id.size == 0 && !channel->from_gateway &&
         properties_find(properties, PROPERTY_REPLY_TO_CLIENT, &client) &&
         !properties_find(properties, PROPERTY_CLUSTER, &(struct slice){0}) &&

@@ -2,7 +2,7 @@
 
 enum {
     BACK_TO_BACK_MS = 300,
-    TIMEOUT_USUAL_MS = 2500, /* No stock client gives up on a response sooner by default. */
+    TIMEOUT_USUAL_MS = 2500, /* No stock client times out sooner than this by default. */
     HELD_MIN_MS = 250,
 };
 
@@ -11,7 +11,7 @@ enum likeness retry_signs_judge(const struct retry_signs *signs)
     uint64_t born_ms = (uint64_t)signs->born_ms;
     uint64_t recalled_ms = (uint64_t)signs->recalled_born_ms;
     if (born_ms == recalled_ms) {
-        return LIKENESS_COPY; // Some clients stamp all attempts alike.
+        return LIKENESS_COPY; // Some clients give all attempts of a send the same born time.
     }
     if (born_ms > recalled_ms) {
         uint64_t close_ms = signs->same_due_time ? TIMER_SLOT_MS : BACK_TO_BACK_MS;
@@ -33,12 +33,13 @@ enum likeness retry_signs_judge(const struct retry_signs *signs)
         return LIKENESS_COPY;
     }
     if (signs->answer == ANSWER_UNRECORDED) {
-        // Apache, too, recalls all timers that share a key and a slot.
+        // No receipt exists for timers of this origin, so do as Apache does: recall all timers that
+        // share a key and a time slot.
         return signs->same_due_time || earlier_ms <= TIMER_SLOT_MS ? LIKENESS_COPY
                                                                    : LIKENESS_EITHER;
     }
-    // Its producer may have given up before it was even stored, or the network dropped the
-    // response.
+    // An acknowledged message is still in doubt if its producer may have retried: it may have timed
+    // out before the message was even stored, or the network may have dropped the response.
     bool held =
         signs->held_ms >= HELD_MIN_MS && signs->held_ms + HELD_MIN_MS >= (int64_t)earlier_ms;
     return signs->answer == ANSWER_GIVEN && !held && earlier_ms < TIMEOUT_USUAL_MS

@@ -5,24 +5,25 @@
 
 #include "broker/machine/queues/recalls.h"
 
-enum { RETRY_BUDGET_MS = 15000 }; /* Three attempts of three seconds, and a failover. */
+/* The longest span of one send's retries: three attempts of three seconds, and a failover. */
+enum { RETRY_BUDGET_MS = 15000 };
 
-/* Of a message that equals a recalled timer. */
+/* The evidence about a message whose content equals a recalled timer's. */
 struct retry_signs {
     int64_t born_ms;
     int64_t recalled_born_ms;
-    int64_t held_ms;    /* By how much longer than the recalled one it took to reach a log. */
-    uint64_t fired_ms;  /* 0: it waits. */
-    uint64_t window_ms; /* Its topic's. */
+    int64_t held_ms;   /* How much longer this message took to reach a log than the recalled one. */
+    uint64_t fired_ms; /* When the message fired; 0 if it is still waiting. */
+    uint64_t window_ms; /* The deduplication window of the message's topic. */
     bool same_due_time;
     bool same_group;
     enum timer_answer answer;
 };
 
 enum likeness {
-    LIKENESS_OTHER,  /* A send of its own. */
-    LIKENESS_COPY,   /* An attempt of the recalled send. */
-    LIKENESS_EITHER, /* Only the application knows. */
+    LIKENESS_OTHER,  /* The message is a separate send. */
+    LIKENESS_COPY,   /* The message is another attempt of the recalled send. */
+    LIKENESS_EITHER, /* The broker cannot tell a retry from a separate send. */
 };
 
 enum likeness retry_signs_judge(const struct retry_signs *signs);

@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-/* offsetMsgIds of what was stored, comma-joined for a batch. */
+/* Appends the offsetMsgIds of the stored messages, separated by commas for a batch. */
 static void format_ids(const struct broker *broker, const struct stored_context *context,
                        uint64_t position, struct buf *out)
 {
@@ -80,8 +80,9 @@ static void on_later_entry(struct broker *broker, const struct waiter *waiter,
     free(timer);
 }
 
-/* A follower gets the leader's result before it has applied the first message. Each further entry
- * tells it how far the log is committed. */
+/* Delays the response to a duplicate timer until this follower has applied the original, since the
+ * leader's result can arrive first. It proposes a TICK, because each further entry tells it how far
+ * the log is committed. */
 static void await_first(struct broker *broker, const struct duplicate_timer *timer)
 {
     const struct stored_context *stored = timer->waiter.context;
@@ -98,8 +99,8 @@ static void await_first(struct broker *broker, const struct duplicate_timer *tim
     proposer_add(&broker->proposer, &(struct waiter){.done = on_later_entry, .context = kept});
 }
 
-/* A duplicate's handle has the first message's time, by which a recall tells whether it has fired.
- */
+/* Responds to a duplicate timer. Its recall handle gets the original message's due time, by which a
+ * recall tells whether it has fired. */
 static bool attempt_answer_duplicate(struct broker *broker, void *context)
 {
     const struct duplicate_timer *timer = context;

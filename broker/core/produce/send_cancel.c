@@ -14,7 +14,8 @@ struct cancelling {
     int32_t queue_id;
 };
 
-/* Clients expect the fields of a stored message. No message has position 0. */
+/* Responds to a cancellation as if a message had been stored, because clients expect those fields.
+ * The id names position 0, which no message has. */
 static void on_cancelled(struct broker *broker, void *context, enum status status,
                          const char *remark)
 {
@@ -36,7 +37,8 @@ static void on_cancelled(struct broker *broker, void *context, enum status statu
     free(cancelling);
 }
 
-/* Empty if it names another topic, for which the sender's rights were not checked. */
+/* Returns the key to cancel. It is empty if the cancellation names another topic, for which the
+ * sender's rights were not checked. */
 static struct slice key_of(const struct broker *broker, const struct cancellation *cancellation)
 {
     struct slice target = cancellation->target;

@@ -6,14 +6,15 @@
 #include "broker/core/channel/request.h"
 
 struct cancellation {
-    struct slice topic; /* A valid name. */
+    struct slice topic; /* Must be a valid topic name. */
     int32_t queue_id;
-    struct slice target; /* The property's value: KEY or TOPIC+KEY. */
-    uint64_t due_ms;     /* In the log's time; 0: the send is no timer. */
+    struct slice target; /* The value of TIMER_DEL_UNIQKEY: KEY or TOPIC+KEY. */
+    uint64_t due_ms;     /* The due time on the log's clock; 0 if the send has none. */
     int64_t born_ms;
 };
 
-/* Returns as a processor does. Errors: STATUS_MESSAGE_ILLEGAL, with the reason. */
+/* Starts the cancellation, and returns the result for the send's processor. Errors, with a remark:
+ * STATUS_MESSAGE_ILLEGAL. */
 WARN_UNUSED enum status send_cancel(struct broker *broker, struct request *request,
                                     const struct cancellation *cancellation);
 

@@ -46,7 +46,9 @@ static void on_response(void *context, const struct command *response)
     if (response != NULL && response->code != RESPONSE_SERVICE_NOT_AVAILABLE &&
         response_status(response) != STATUS_TIMED_OUT) {
         pass_back(call, response);
-    } else { // The home's own status would seem to be about this group's leader.
+        // Report an unknown outcome. The client would take the other broker group's status to be
+        // about this group's leader.
+    } else {
         struct buf remark = {0};
         struct slice why = response == NULL ? slice_text("no response") : response->remark;
         buf_printf(&remark, "%s, the home of this key, is not available (%.*s); repeat the send",
@@ -71,10 +73,11 @@ static void ask(struct home_call *call, const struct request *request, struct se
     struct send_numbers numbers;
     struct slice patience;
     char host[HOST_TEXT_SIZE];
-    header.queue_id = -1; // The home may have other queues.
+    header.queue_id = -1; // Let the target broker group choose the queue: its queues may differ.
     header.default_topic.size = 0;
     command_init_request(&command, REQUEST_RAFTMQ_SEND_HOME, 0);
-    command.serialize_type = request->command->serialize_type; // Properties need not be UTF-8.
+    // Keep the sender's serialization, because properties need not be UTF-8.
+    command.serialize_type = request->command->serialize_type;
     send_header_encode(&header, &numbers, &command);
     command_add(&command, "bornHost", slice_text(host_text(born, host)));
     command_add(&command, "user", user);
@@ -106,7 +109,8 @@ enum status send_home(struct broker *broker, struct request *request,
                             "%.*s, the home of this key, is retired or has no known address",
                             SLICE_ARGS(home));
     }
-    // A silent home or a throttled user leaves at least as much to the others as it takes.
+    // One pair of broker group and user may hold at most as many slots as remain free, so that an
+    // unresponsive group or a throttled user cannot starve the others.
     if (*call.share >= HOME_SENDS_MAX - sends->count) {
         return request_fail(request, STATUS_OVERLOADED,
                             "too many sends wait for %s, the home of this key", call.home.text);

@@ -17,7 +17,8 @@ struct slice home_of_key(struct slice homes, struct slice key)
     for (struct slice rest = homes; config_next_item(&rest, ';', &name);) {
         count++;
     }
-    // A CRC is linear, so keys of one pattern could share a home without the multiplication.
+    // The multiplication mixes the bits. A CRC is linear, so without it keys of one pattern could
+    // all go to the same broker group.
     uint64_t hash = crc32c(0, key.data, key.size) * UINT64_C(0x9E3779B1) & UINT32_MAX;
     for (uint64_t i = 0; i <= hash * count >> 32; i++) {
         (void)config_next_item(&homes, ';', &name);
@@ -50,7 +51,7 @@ const char *send_key_flaw(struct slice properties)
 
 static const char *flaw_of(const struct send_header *header, bool half)
 {
-    if (half) { // Its END would go to the group that the producer chose.
+    if (half) { // END_TRANSACTION would go to the producer's broker group, not the key's.
         return "a transactional message cannot have " PROPERTY_IDEMPOTENCY_KEY;
     }
     if (!header->batch) {
@@ -77,14 +78,16 @@ enum status send_key_route(struct broker *broker, struct request *request,
     const struct topic *topic = machine_topic_find(broker->machine, header->topic);
     const struct idempotence now =
         idempotence_of(topic == NULL ? slice_text("") : buf_slice(&topic->attributes));
-    // A send that cannot move needs this group as the only home, so that no key decides its fate.
+    // A send that must stay in its queue is accepted only if this broker group holds all the
+    // topic's keys. Otherwise its success would depend on the key's hash.
     bool stays = needs_its_queue(header);
     struct slice home = stays ? now.homes : home_of_key(now.homes, key_of(header->properties));
     if (now.window_s > 0 && slice_equals(home, name_slice(&broker->group->name))) {
         *stamp = homes_stamp(now.homes);
         return STATUS_OK;
     }
-    if (!broker_leads(broker)) { // It may be behind, and knows no other groups.
+    // The leader decides: a follower may be behind, and does not know the other broker groups.
+    if (!broker_leads(broker)) {
         return request->channel->via != NULL ? STATUS_NOT_LEADER
                                              : relay_request(broker->relay, request, RELAY_REQUEST);
     }

@@ -39,7 +39,8 @@ struct send_wishes send_properties_read(struct slice properties, bool in_batch)
     }
     if ((wishes.error != NULL || wishes.cancels.size > 0) && was_received(properties)) {
         wishes.error = NULL;
-        // Earlier releases delivered cancellations. Only a new due time makes it one again.
+        // Earlier releases delivered cancellations to consumers, who may send them on. Such a
+        // message cancels again only if it is given a new due time.
         if (!send_delay_asked(properties) || properties_find(properties, PROPERTY_DELAY, &value)) {
             wishes.cancels.size = 0;
         }

@@ -12,12 +12,15 @@ enum phase { PHASE_STARTING, PHASE_READING, PHASE_READ };
 
 struct held_send {
     struct waiter waiter;
-    struct buf operation; /* Repeats are taken out of it. */
+    struct buf operation; /* The encoded operation. Duplicate messages are removed from it. */
     size_t messages_at;
-    size_t compared; /* The messages before this offset are new. */
+    /* The messages before this offset in `operation` are known not to be duplicates. */
+    size_t compared;
     enum phase phase;
     enum status status;
-    bool first_repeats; /* Then the response is that of the earlier message. */
+    /* The send's first message is a duplicate, so the response is `first`, the original's
+     * result. */
+    bool first_repeats;
     struct operation_result first;
 };
 
@@ -106,7 +109,7 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     struct message message;
     struct operation_result first;
     size_t own = message_at(bytes, held->compared, &message);
-    // The first message may have been recalled during the read.
+    // Check the window again, because the original message may have been recalled during the read.
     if (status == STATUS_OK && repeats(broker, &message, slice_of(data, size)) &&
         is_in_doubt(broker, bytes, held->compared, &first)) {
         if (held->compared == held->messages_at && !held->first_repeats) {
@@ -128,7 +131,8 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     }
 }
 
-/* A loop, because reads may end at once and a batch may be long. */
+/* Compares the remaining messages with their possible originals. It loops rather than recurses,
+ * because reads may complete at once and a batch may be long. */
 static void compare(struct broker *broker, struct held_send *held)
 {
     while (held->status == STATUS_OK && held->compared < held->operation.size) {
@@ -163,7 +167,8 @@ void send_propose_unless_repeat(struct broker *broker, const struct open_send *s
     buf_put_slice(&held->operation, slice_from(buf_slice(send->entry), send->begin));
     send->entry->size = send->begin;
     if (send->type == OPERATION_DELAYED && !broker_leads(broker)) {
-        held->status = STATUS_NOT_LEADER; // A follower may not know of a recall yet.
+        // A follower may not know yet that the original was recalled.
+        held->status = STATUS_NOT_LEADER;
     } else if (broker->reads->store_reads.held > STORE_READS_HELD_MAX) {
         held->status = STATUS_OVERLOADED;
     }

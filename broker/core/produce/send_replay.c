@@ -29,7 +29,8 @@ enum status send_replay_check(const struct broker *broker, struct request *reque
                             "subscribe them to that topic",
                             SLICE_ARGS(header->topic));
     }
-    // Consumers that pop look into the retry topic only where their own topic is.
+    // Reject the replay if the original topic is not in this broker group, because pop consumers
+    // read the retry topic only where their own topic is.
     if (properties_find(header->properties, PROPERTY_RETRY_TOPIC, &origin) &&
         topic_name_valid(origin) && machine_topic_find(broker->machine, origin) == NULL) {
         return request_fail(request, STATUS_REFUSED,

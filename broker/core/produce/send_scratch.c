@@ -2,7 +2,8 @@
 
 #include <stdlib.h>
 
-/* The ids of RocketMQ's clients have 32 to 56 characters. */
+/* Reusable contexts have space for an id of this size. The ids of RocketMQ's clients have 32 to 56
+ * characters. */
 enum { SPARE_ID_SIZE = 72 };
 
 struct stored_context *send_scratch_take(struct send_scratch *scratch, size_t id_size)

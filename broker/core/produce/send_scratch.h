@@ -9,18 +9,20 @@
 enum { SPARE_CONTEXTS_MAX = LIMITS_PICK(1024, 4) };
 
 struct send_scratch {
-    struct buf properties; /* The content of these is valid within one request. */
+    struct buf properties; /* These three buffers' contents are valid only within one request. */
     struct buf sealed;
     struct buf ids;
-    /* A whole entry's are freed at once, which is more than the allocator's own cache takes. */
+    /* Freed contexts, kept for reuse. All those of one entry are freed at once, which is more than
+     * the allocator's own cache holds. */
     struct stored_context *spares[SPARE_CONTEXTS_MAX];
     size_t spare_count;
 };
 
-/* An uninitialised context of a single message, with room for an id of `id_size` bytes. */
+/* Returns an uninitialized context for a single message, with space for an id of `id_size`
+ * bytes. */
 struct stored_context *send_scratch_take(struct send_scratch *scratch, size_t id_size);
 
-/* As stored_context_free(), but it may keep the memory. */
+/* Like stored_context_free(), but may keep the memory for reuse. */
 void send_scratch_give(struct send_scratch *scratch, struct stored_context *context);
 
 void send_scratch_close(struct send_scratch *scratch);

@@ -47,7 +47,8 @@ bool quotas_in_force(const struct broker *broker)
 
 /* --- Subjects ----------------------------------------------------------------------------- */
 
-/* A default is meant for applications, and must not get in the way of the cluster's own work. */
+/* Whether the default quota applies. Super users and system topics are exempt: a default is meant
+ * for applications, and must not hinder the cluster's own work. */
 static bool takes_default(const struct broker *broker, enum quota_scope scope, struct slice name)
 {
     if (scope == QUOTA_USER) {
@@ -126,7 +127,8 @@ struct account *account_of(struct broker *broker, const struct subject *subject)
     struct map *accounts = &broker->quotas->accounts;
     struct account *account = account_find(broker, subject);
     struct subject holder = *subject;
-    // Clients can invent names of topics and consumer groups. Beyond the bound they share one.
+    // Clients can invent names of topics and consumer groups, so beyond ACCOUNTS_MAX new names
+    // share one account.
     if (account == NULL && accounts->count >= ACCOUNTS_MAX && subject->own == NULL &&
         subject->scope != QUOTA_USER) {
         holder.name = slice_text(SERIES_OTHER);
@@ -195,7 +197,8 @@ void quotas_tick(struct broker *broker)
     struct quotas *quotas = broker->quotas;
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
     size_t count = quotas->accounts.count;
-    // Also while no request asks, so that no deletion is missed before its tombstone goes.
+    // Update the table even when no request needs it. Otherwise a deleted quota's tombstone could
+    // be removed before the table has seen it.
     quota_table_follow(&quotas->table, broker->machine);
     tallies_tick(broker, &quotas->tallies);
     for (size_t i = 0; i < count && i < VISITS_PER_TICK; i++) {

@@ -7,16 +7,17 @@
 #include "broker/core/quota/tally.h"
 #include "broker/core/quota/throttle.h"
 
-/* What one user, topic or consumer group uses. It lasts while it is in use, and a minute longer. */
+/* The quota usage of one user, topic or consumer group. It is freed after a minute without use. */
 struct account {
     struct map_node node;
     struct quota_key key;
     struct bucket buckets[QUOTA_RATES];
-    /* Connections; and half and delayed messages that are proposed but not yet applied. */
+    /* By limit: open connections, and half and delayed messages that are proposed but not yet
+     * applied. The account is not freed while any is counted. */
     uint64_t pinned[QUOTA_LIMITS];
-    uint64_t delayed; /* Requests. */
+    uint64_t delayed; /* The number of requests that the quota has delayed. */
     uint64_t rejected;
-    uint64_t used_ms; /* Monotonic. */
+    uint64_t used_ms; /* Monotonic time of the account's last use. */
 };
 
 struct quotas {
@@ -26,30 +27,33 @@ struct quotas {
     struct throttle throttle;
 };
 
-/* The limits that apply to one name. Borrows the name and, until the next request, the table. */
+/* The limits that apply to one user, topic or consumer group. Borrows the name and, until the next
+ * request, the quota table. */
 struct subject {
     enum quota_scope scope;
     struct slice name;
-    const struct quota *own;      /* NULL: there is none. */
-    const struct quota *fallback; /* The default; NULL: none applies. */
+    const struct quota *own;      /* The quota set for this name; NULL if there is none. */
+    const struct quota *fallback; /* The scope's default quota; NULL if none applies. */
 };
 
-/* Brings the table up to date. False if there is no quota at all. */
+/* Brings the quota table up to date. Returns false if there is no quota at all. */
 bool quotas_in_force(const struct broker *broker);
 
 struct subject subject_named(const struct broker *broker, enum quota_scope scope,
                              struct slice name);
-/* Without limits if the channel is NULL or has no user. */
+/* The limits of the channel's user. There are none if the channel is NULL or has no user. */
 struct subject subject_of_user(const struct broker *broker, const struct channel *channel);
-/* QUOTA_UNLIMITED if there is none. */
+/* The subject's own limit, else the default, else QUOTA_UNLIMITED. */
 int64_t subject_limit(const struct subject *subject, enum quota_limit limit);
 
-/* NULL if it has none. */
+/* NULL if the subject has no account. */
 struct account *account_find(const struct broker *broker, const struct subject *subject);
-/* Makes one on first use. Valid until the next tick, or while anything is pinned in it. */
+/* Returns the subject's account, creating it on first use. Valid until the next tick, or while any
+ * of its `pinned` counts is above 0. */
 struct account *account_of(struct broker *broker, const struct subject *subject);
 
-/* The present value of a count other than QUOTA_CONNECTIONS. Leader only. */
+/* The subject's current usage of a limit that is a count, other than QUOTA_CONNECTIONS. Leader
+ * only. */
 uint64_t subject_count(struct broker *broker, const struct subject *subject,
                        enum quota_limit limit);
 

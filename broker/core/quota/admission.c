@@ -1,4 +1,4 @@
-/* Whether a request is within its quotas, and what happens to it if not. */
+/* Decides whether a request is within its quotas, and delays or rejects it if not. */
 #include "broker/core/broker.h"
 #include "broker/core/channel/client_mishaps.h"
 #include "broker/core/quota/accounts.h"
@@ -13,12 +13,12 @@
 
 enum { SEND_SUBJECTS = 2, FETCH_SUBJECTS = 3 };
 
-/* The limit that stands in a request's way. */
+/* The limit that blocks a request. */
 struct obstacle {
-    const struct subject *subject; /* NULL: none does. */
+    const struct subject *subject; /* NULL if no limit blocks the request. */
     enum quota_limit limit;
-    uint64_t wait_ms; /* For a rate. */
-    bool next;        /* Only the debt of the last request is left. */
+    uint64_t wait_ms; /* For a rate limit: how long the request must wait. */
+    bool next; /* The request is next in line: it waits only for the previous request's charge. */
 };
 
 static uint64_t monotonic_ms(const struct broker *broker)
@@ -38,7 +38,8 @@ static bool is_limited(const struct subject *subjects, size_t count, enum quota_
 
 /* --- Rates -------------------------------------------------------------------------------- */
 
-/* `first` is a limit on messages, and the one on bytes follows it. */
+/* Whether a message or byte rate is limited. `first` is a limit on messages, and `first + 1` the
+ * matching one on bytes. */
 static bool has_rate(const struct subject *subjects, size_t count, enum quota_limit first)
 {
     return is_limited(subjects, count, first) || is_limited(subjects, count, first + 1);
@@ -81,7 +82,8 @@ static void charge(struct broker *broker, const struct subject *subjects, size_t
 
 /* --- Waiting and rejecting ---------------------------------------------------------------- */
 
-/* How long a request may be held in all. A follower waits for a bounded time for what it relays. */
+/* The longest total time for which a quota may hold the request. It is shorter for a relayed
+ * request, because the follower waits only for a bounded time. */
 static uint64_t patience_ms(const struct broker *broker, const struct request *request, bool next)
 {
     uint64_t ms = next ? QUOTA_NEXT_DELAY_MAX_MS : QUOTA_DELAY_MAX_MS;
@@ -145,7 +147,8 @@ static bool is_new(const struct broker *broker, enum quota_limit limit, struct s
     return absent && !tallies_have_name(&broker->quotas->tallies, limit, name);
 }
 
-/* Counts all the new names for the user, or none. */
+/* Counts the new topic or consumer group names against the user's quota. Returns false, and counts
+ * none, if they do not all fit. */
 static bool take_names(struct broker *broker, const struct subject *user, enum quota_limit limit,
                        const struct slice *names, size_t count)
 {
@@ -194,7 +197,8 @@ static bool limits_groups(const struct broker *broker)
     return is_limited(&user, 1, QUOTA_GROUPS);
 }
 
-/* Clients can invent such names, and each brings a retry topic and offsets. */
+/* Names with the system prefix CID_RMQ_SYS_ count against the quota, because clients can invent
+ * them and each brings a retry topic and offsets. */
 bool quota_counts_system_group(const struct broker *broker, struct slice name)
 {
     return slice_starts_with(name, "CID_RMQ_SYS_") && limits_groups(broker);
@@ -215,8 +219,9 @@ bool quota_allows_group(struct broker *broker, struct slice name)
 
 /* --- Sends -------------------------------------------------------------------------------- */
 
-/* Not the few fixed system topics, nor those that come with a consumer group, which counts itself.
- * A send to a retry topic has created its group. */
+/* Whether creating this topic by a send counts against the topic quota. The few fixed system topics
+ * do not. Nor do retry and dead-letter topics of an existing consumer group, which is counted
+ * itself; a send to a retry topic has created its group. */
 static bool counts_as_topic(const struct broker *broker, struct slice topic)
 {
     if (topic_is_dead_letter(topic)) {
@@ -225,7 +230,8 @@ static bool counts_as_topic(const struct broker *broker, struct slice topic)
     return topic_has_item(topic) || slice_starts_with(topic, "rmq_sys_");
 }
 
-/* A consumer sends to its retry topic what it could not send back, which is no new work. */
+/* Whether the send adds to the count of transactions or of delayed messages. A delayed send to a
+ * retry topic does not: it is a consumer's fallback when sending back fails, and no new work. */
 static bool adds_to(const struct quota_send *send, enum quota_limit limit)
 {
     return limit == QUOTA_TRANSACTIONS ? send->half
@@ -259,8 +265,9 @@ static struct obstacle full_count(struct broker *broker, const struct quota_send
     return (struct obstacle){0};
 }
 
-/* A relayed send would overtake those in an open batch, and one in a batch those that the leader
- * holds. So a connection changes from batches to relaying once, and never back. */
+/* Decides whether a follower batches a send or relays it to the leader, which enforces quotas. A
+ * connection changes from batching to relaying once and never back, to keep its order: a relayed
+ * send would overtake an open batch, and a batch would overtake sends that the leader holds. */
 static enum status route_from_follower(struct broker *broker, struct request *request, bool limited)
 {
     struct channel *channel = request->channel;
@@ -278,7 +285,8 @@ static enum status route_from_follower(struct broker *broker, struct request *re
     return pass_to_leader(broker, request);
 }
 
-/* A send pays when it arrives, so those that wait form a line and each knows its time. */
+/* Admits, holds or rejects a send according to the rate limits. It is charged on arrival, so
+ * waiting sends form a line and each has a known due time. */
 static enum status pace_send(struct broker *broker, struct request *request,
                              const struct quota_send *send, const struct subject *subjects)
 {
@@ -317,7 +325,9 @@ enum status quota_admit_send(struct broker *broker, struct request *request,
     const struct subject subjects[SEND_SUBJECTS] = {
         sender_of(broker, request, send), subject_named(broker, QUOTA_TOPIC, send->topic)};
     bool creates = send->creates_topic && counts_as_topic(broker, send->topic);
-    if (!broker_leads(broker) && behind) { // Just deposed: the earlier ones are about to follow.
+    // This replica was just deposed and still holds earlier sends. Queue behind them to keep the
+    // order.
+    if (!broker_leads(broker) && behind) {
         return throttle_hold(broker, throttle, request, send->topic, 0) ? STATUS_PENDING
                                                                         : STATUS_OVERLOADED;
     }
@@ -339,11 +349,12 @@ enum status quota_admit_send(struct broker *broker, struct request *request,
                : status;
 }
 
-/* A half or delayed message between its proposal and its result. */
+/* Counts a half or delayed message against quotas between its proposal and its result. */
 struct watch {
     struct waiter inner;
     struct delay delay;
-    struct account *accounts[SEND_SUBJECTS][QUOTA_LIMITS]; /* Where it is pinned; else NULL. */
+    /* By subject and limit, the account whose `pinned` count includes the message; else NULL. */
+    struct account *accounts[SEND_SUBJECTS][QUOTA_LIMITS];
 };
 
 static void on_watched(struct broker *broker, const struct waiter *waiter,
@@ -414,7 +425,8 @@ static void fetch_subjects(const struct broker *broker, const struct channel *ch
     subjects[2] = subject_named(broker, QUOTA_GROUP, group);
 }
 
-/* Its size is not known yet, so it pays afterwards and is checked again after each wait. */
+/* The size of a pull or pop is not known yet, so it is charged afterwards, and its quota is checked
+ * again after each wait. */
 enum status quota_admit_fetch(struct broker *broker, struct request *request, struct slice group,
                               struct slice topic)
 {
@@ -433,7 +445,7 @@ enum status quota_admit_fetch(struct broker *broker, struct request *request, st
     if (rate.subject == NULL) {
         return STATUS_OK;
     }
-    // At least a tick, which bounds how often one request is dispatched.
+    // Wait at least a tick, which bounds how often one request is dispatched again.
     uint64_t wait_ms = rate.wait_ms > BROKER_TICK_MS ? rate.wait_ms : BROKER_TICK_MS;
     uint64_t due_ms = monotonic_ms(broker) + wait_ms;
     if (due_ms > arrival_ms(broker, request) + patience_ms(broker, request, false) ||
@@ -464,7 +476,8 @@ enum status quota_admit_connection(struct broker *broker, struct request *reques
         channel->principal.kind != PRINCIPAL_USER) {
         return STATUS_OK;
     }
-    // Counted without a quota too, so that a new one starts from the truth.
+    // Connections are counted even without a quota, so that a quota that is set later starts from
+    // the right number.
     (void)quotas_in_force(broker);
     const struct subject user = subject_of_user(broker, channel);
     struct account *account = account_of(broker, &user);
@@ -473,7 +486,8 @@ enum status quota_admit_connection(struct broker *broker, struct request *reques
         channel->account = account;
         return STATUS_OK;
     }
-    // The gateway would take a lost connection for a failed broker group, and avoid that for all.
+    // Only a direct client is disconnected. The gRPC gateway would mistake a lost connection for a
+    // failed broker group, and avoid that group for all its clients.
     channel->place = channel->from_gateway ? channel->place : CHANNEL_TURNED_AWAY;
     return describe(broker, request, STATUS_THROTTLED,
                     (struct obstacle){.subject = &user, .limit = QUOTA_CONNECTIONS});

@@ -8,23 +8,24 @@
 
 #include <stdint.h>
 
-/* A zeroed one is full. */
+/* A zeroed bucket is full. */
 struct bucket {
     uint64_t rate;
-    uint64_t used; /* Thousandths of a unit. */
+    uint64_t used; /* The credit that is used up, in thousandths of a unit. */
     uint64_t time_ms;
-    uint64_t latest;     /* Units of the last charge. */
+    uint64_t latest;     /* The amount of the last charge. */
     uint64_t amounts[2]; /* Units charged in the second of time_ms, and in the one before. */
 };
 
-/* How long use must wait for credit; 0: not at all. A new rate cancels the old one's debt. */
+/* Returns how long a request must wait for credit, or 0. A changed rate cancels the debt from the
+ * old one. */
 uint64_t bucket_wait_ms(struct bucket *bucket, uint64_t rate, uint64_t now_ms);
 void bucket_charge(struct bucket *bucket, uint64_t rate, uint64_t now_ms, uint64_t amount);
-/* How long the rate takes for the last charge. */
+/* The time that the bucket needs to refill the amount of the last charge. */
 uint64_t bucket_latest_ms(const struct bucket *bucket);
 /* Units charged in the last whole second. */
 uint64_t bucket_last_second(const struct bucket *bucket, uint64_t now_ms);
-/* When it will be full again. */
+/* The time at which the bucket will be full again. */
 uint64_t bucket_full_ms(const struct bucket *bucket);
 
 #endif

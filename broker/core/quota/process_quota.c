@@ -17,7 +17,7 @@ enum { OPERATION_SIZE_MAX = 64 + NAME_MAX_SIZE, LISTED_BY_DEFAULT_MAX = 1024 };
 
 struct change {
     enum quota_scope scope;
-    struct slice name; /* Empty: the default. */
+    struct slice name; /* Empty for the scope's default quota. */
     bool named[QUOTA_LIMITS];
     int64_t values[QUOTA_LIMITS];
 };
@@ -68,7 +68,7 @@ static enum status reject_limit(struct request *request, enum quota_scope scope)
     return status;
 }
 
-/* "limit=value" sets, and "limit" removes. */
+/* Parses one assignment: "limit=value" sets a limit, and "limit" alone removes it. */
 static enum status read_assignment(struct request *request, struct slice text,
                                    struct change *change)
 {
@@ -103,7 +103,8 @@ static enum status read_change(struct request *request, struct change *change)
     struct slice item;
     enum status status = read_subject(request, &change->scope, &change->name);
     command_find(request->command, "limits", &rest);
-    // Also those that are not set here: another broker group may have them.
+    // "*" removes every limit of the scope, even those not set here, because another broker group
+    // may have them.
     for (enum quota_limit limit = 0; status == STATUS_OK && limit < QUOTA_LIMITS; limit++) {
         int64_t min;
         int64_t max;
@@ -199,13 +200,14 @@ static bool exists(const struct broker *broker, enum quota_scope scope, struct s
                                    : machine_group_find(broker->machine, name) != NULL);
 }
 
-/* As it will be after `change`, unless that is NULL. */
+/* Writes a subject's limits and usage, as they will be after `change` unless that is NULL. */
 static void put_subject(struct broker *broker, enum quota_scope scope, struct slice name,
                         const struct change *change, struct json_writer *json)
 {
     struct subject subject = subject_named(broker, scope, name);
     struct quota changed = {0};
-    subject.own = quota_table_find(&broker->quotas->table, scope, name); // Of a default, too.
+    // Also finds a default, whose name is empty.
+    subject.own = quota_table_find(&broker->quotas->table, scope, name);
     for (size_t i = 0; change != NULL && i < QUOTA_LIMITS; i++) {
         bool kept = !change->named[i] && subject.own != NULL;
         changed.limits[i] = kept ? subject.own->limits[i] : change->values[i];
@@ -227,7 +229,8 @@ static void put_subject(struct broker *broker, enum quota_scope scope, struct sl
     json_end(json, '}');
 }
 
-/* Those with a quota of their own, and those that a default has lately held back. */
+/* Lists the subjects that have their own quota, and those that a default quota has recently delayed
+ * or rejected. */
 static void put_all(struct broker *broker, struct json_writer *json)
 {
     const struct quotas *quotas = broker->quotas;
@@ -272,7 +275,7 @@ enum status process_list_quotas(struct broker *broker, struct request *request)
 
 /* --- Setting ------------------------------------------------------------------------------ */
 
-/* The response of a rehearsal. */
+/* Writes the response to a dry run: the quota as it would be. */
 static void put_plan(struct broker *broker, const struct change *change, struct buf *out)
 {
     struct json_writer json = {.out = out};
@@ -290,7 +293,7 @@ enum status process_set_quota(struct broker *broker, struct request *request)
     if (status == STATUS_OK && sets_any(&change) && command_is_rehearsal(request->command)) {
         put_plan(broker, &change, &request->body);
     }
-    if (status == STATUS_OK) { // In one entry, so that all limits change or none.
+    if (status == STATUS_OK) { // All limits go into one entry, so that either all change or none.
         status =
             proposer_begin(&broker->proposer, (size_t)QUOTA_LIMITS * OPERATION_SIZE_MAX, &entry);
     }

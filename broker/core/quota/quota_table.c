@@ -19,7 +19,7 @@ static const char *const scope_names[QUOTA_SCOPES] = {"user", "topic", "group"};
 
 static const struct {
     const char *name;
-    int64_t max[QUOTA_SCOPES]; /* 0: not in this scope. */
+    int64_t max[QUOTA_SCOPES]; /* The highest value by scope; 0 if the scope has no such limit. */
 } limits[QUOTA_LIMITS] = {
     [QUOTA_MESSAGES_IN] = {"messagesIn", {MESSAGES_MAX, MESSAGES_MAX, 0}},
     [QUOTA_BYTES_IN] = {"bytesIn", {BYTES_MAX, BYTES_MAX, 0}},
@@ -74,7 +74,8 @@ enum quota_limit quota_limit_find(struct slice name)
 
 bool quota_limit_range(enum quota_scope scope, enum quota_limit limit, int64_t *min, int64_t *max)
 {
-    *min = (int)limit < QUOTA_RATES ? 1 : 0; // A debt would never be paid at a rate of 0.
+    // A rate is at least 1, or a token bucket would never refill.
+    *min = (int)limit < QUOTA_RATES ? 1 : 0;
     *max = limits[limit].max[scope];
     return *max > 0;
 }
@@ -155,7 +156,8 @@ static void set_limit(struct quota_table *table, const struct quota_key *key,
     quota_free(table, quota);
 }
 
-/* Scopes and limits of a later release are left alone. */
+/* Updates the table from one item. Scopes and limits that only a later release knows are
+ * ignored. */
 static void take_item(struct quota_table *table, const struct item *item)
 {
     struct slice key = item->node.key;

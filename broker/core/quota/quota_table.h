@@ -12,12 +12,12 @@
 enum quota_scope { QUOTA_USER, QUOTA_TOPIC, QUOTA_GROUP, QUOTA_SCOPES };
 
 enum quota_limit {
-    /* Rates, per second. */
+    /* These four limits are rates, per second. */
     QUOTA_MESSAGES_IN,
     QUOTA_BYTES_IN,
     QUOTA_MESSAGES_OUT,
     QUOTA_BYTES_OUT,
-    /* Counts. */
+    /* The remaining limits are counts. */
     QUOTA_CONNECTIONS,
     QUOTA_TRANSACTIONS,
     QUOTA_DELAYS,
@@ -28,8 +28,9 @@ enum quota_limit {
 
 enum {
     QUOTA_RATES = QUOTA_CONNECTIONS,
-    QUOTAS_MAX = 4096, /* Users, topics and consumer groups with a quota of their own. */
-    /* The highest limit on what is tracked one by one for a user (tally.h). */
+    QUOTAS_MAX = 4096, /* The most users, topics and consumer groups that have their own quota. */
+    /* The highest allowed limits on a user's transactions, topics and consumer groups, which are
+     * tracked one by one (tally.h). */
     QUOTA_TRANSACTIONS_MAX = LIMITS_PICK(65536, 1024),
     QUOTA_CREATIONS_MAX = LIMITS_PICK(1024, 64),
 };
@@ -37,23 +38,24 @@ enum {
 #define QUOTA_UNSET INT64_C(-1)
 #define QUOTA_UNLIMITED INT64_MAX
 
-/* A scope and a name in one string. */
+/* A quota's key: one byte for the scope, followed by the name. */
 struct quota_key {
     size_t size;
     uint8_t bytes[1 + NAME_MAX_SIZE];
 };
 
-/* The limits of one name, or with an empty name the default of a scope. */
+/* The limits of one user, topic or consumer group. With an empty name, it is the scope's
+ * default. */
 struct quota {
     struct map_node node;
-    int64_t limits[QUOTA_LIMITS]; /* QUOTA_UNSET: the default applies. */
+    int64_t limits[QUOTA_LIMITS]; /* QUOTA_UNSET where the default applies. */
     struct quota_key key;
 };
 
-/* A zeroed one is empty. */
+/* A zeroed table is valid and empty. */
 struct quota_table {
     struct map quotas;
-    uint64_t sequence; /* Of the last item that was read. */
+    uint64_t sequence; /* The sequence number of the last item read from the state machine. */
     size_t in_scope[QUOTA_SCOPES];
 };
 
@@ -66,14 +68,15 @@ static inline struct slice quota_key_slice(const struct quota_key *key)
 
 const char *quota_scope_name(enum quota_scope scope);
 const char *quota_limit_name(enum quota_limit limit);
-/* QUOTA_SCOPES and QUOTA_LIMITS if there is none of that name. */
+/* These return QUOTA_SCOPES or QUOTA_LIMITS if the name is unknown. */
 enum quota_scope quota_scope_find(struct slice name);
 enum quota_limit quota_limit_find(struct slice name);
 
-/* The values that a limit may have in a scope, besides QUOTA_UNLIMITED. False: it has no meaning
- * there. */
+/* Gives the range of values that a limit may have in a scope, besides QUOTA_UNLIMITED. Returns
+ * false if the limit does not exist in that scope. */
 bool quota_limit_range(enum quota_scope scope, enum quota_limit limit, int64_t *min, int64_t *max);
-/* "unlimited", or a number in range, for bytes with an optional KiB, MiB or GiB. */
+/* Parses "unlimited" or a number within the limit's range. A byte rate may end in KiB, MiB or
+ * GiB. */
 WARN_UNUSED bool quota_value_parse(enum quota_scope scope, enum quota_limit limit,
                                    struct slice text, int64_t *value);
 

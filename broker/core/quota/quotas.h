@@ -1,11 +1,12 @@
-/* Quotas: the checks that processors make, and the events that keep them current.
+/* Quotas limit the rates and counts of users, topics and consumer groups. This header has the
+ * checks that processors make, and the events that keep the usage current.
  *
- * A limit counts for each broker group, at its leader: a follower relays every request that a limit
- * applies to. Only connections count at each replica. Loop thread only.
+ * Each broker group enforces a limit separately, at its leader: a follower relays every request
+ * that a limit applies to. Only connections are counted at each replica. Loop thread only.
  *
- * A check returns STATUS_OK if the processor is to go on. Anything else is the processor's result:
- * STATUS_PENDING if the request was relayed, is held and will be dispatched again, or will be
- * rejected later; else an error with a remark. */
+ * A check returns STATUS_OK if the processor is to continue. Anything else is the processor's
+ * result: STATUS_PENDING if the request was relayed, is held and will be dispatched again, or will
+ * be rejected later; otherwise an error with a remark. */
 #ifndef BROKER_CORE_QUOTA_QUOTAS_H
 #define BROKER_CORE_QUOTA_QUOTAS_H
 
@@ -13,15 +14,17 @@
 #include "broker/core/replication/proposer.h"
 
 enum {
-    /* A client's three attempts, two of them rejected, take 2 s of its 3 s. */
+    /* The longest that a request is held, and the delay of a rejection. Two rejected attempts and
+     * one held attempt then take 2 s of a client's 3 s timeout. */
     QUOTA_DELAY_MAX_MS = 1000,
     QUOTA_REJECTION_DELAY_MS = 500,
-    /* For the send that is next after a large one. Three attempts then take the whole 3 s. */
+    /* The longest that a send is held if it is next in line after a large one. A client's three
+     * attempts then take its whole 3 s timeout. */
     QUOTA_NEXT_DELAY_MAX_MS = 2000,
 };
 
 struct quotas *quotas_new(void);
-/* Respond to what is held. Comes before the proposer closes, and quotas_free() after it. */
+/* Responds to the held requests. Call before the proposer closes, and quotas_free() afterwards. */
 void quotas_stop(struct broker *broker);
 void quotas_free(struct quotas *quotas);
 
@@ -30,7 +33,7 @@ void quotas_on_deposed(struct broker *broker);
 void quotas_turn(struct broker *broker);
 void quotas_tick(struct broker *broker);
 
-/* A valid send. Borrows. */
+/* Describes a validated send for the quota check. Its slices are borrowed. */
 struct quota_send {
     struct slice topic;
     uint32_t messages;
@@ -38,34 +41,39 @@ struct quota_send {
     bool creates_topic;
     bool half;
     struct delay delay;
-    struct slice user; /* For whom another broker group sends; empty: the channel's user. */
+    /* The original user, if another broker group passed the send on; empty for the channel's
+     * user. */
+    struct slice user;
 };
 
 WARN_UNUSED enum status quota_admit_send(struct broker *broker, struct request *request,
                                          const struct quota_send *send);
-/* The waiter with which an admitted half or delayed message is to be proposed; it calls `inner`. */
+/* Returns the waiter with which to propose an admitted half or delayed message. It updates the
+ * quota counts, and calls `inner`. */
 struct waiter quota_watch_send(struct broker *broker, const struct request *request,
                                const struct quota_send *send, struct waiter inner);
 
-/* A pull, pop or peek. */
+/* Checks the quotas of a pull, pop or peek. */
 WARN_UNUSED enum status quota_admit_fetch(struct broker *broker, struct request *request,
                                           struct slice group, struct slice topic);
-/* Its response has these messages. */
+/* Charges the messages in the response to a pull, pop or peek. */
 void quota_count_fetched(struct broker *broker, const struct reply_to *to, const struct name *group,
                          const struct name *topic, uint32_t messages, uint64_t bytes);
 
-/* A request is about to propose these topics (QUOTA_TOPICS) or consumer groups (QUOTA_GROUPS), of
- * which some may exist. The names are valid. */
+/* Checks the user's quota before a request proposes these topics (QUOTA_TOPICS) or consumer groups
+ * (QUOTA_GROUPS), of which some may exist. The names must be valid. */
 WARN_UNUSED enum status quota_admit_creation(struct broker *broker, struct request *request,
                                              enum quota_limit limit, const struct slice *names,
                                              size_t count);
-/* The same for a consumer group that the present request creates by using it. False on a follower
- * if a limit applies: the leader decides. */
+/* Whether the quota lets the current request create a consumer group by using it. False on a
+ * follower if a limit applies, because only the leader can decide. */
 WARN_UNUSED bool quota_allows_group(struct broker *broker, struct slice name);
-/* Whether the present request must create this system group like any other, so that it counts. */
+/* Whether the current request must create this system consumer group like any other, so that it
+ * counts against the user's quota. */
 bool quota_counts_system_group(const struct broker *broker, struct slice name);
 
-/* An authenticated request: its connection counts for that user from now on. */
+/* Call for an authenticated request. Checks the user's connection quota, and counts the connection
+ * against it from now on. */
 WARN_UNUSED enum status quota_admit_connection(struct broker *broker, struct request *request);
 void quota_on_channel_closed(struct channel *channel);
 

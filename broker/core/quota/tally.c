@@ -1,5 +1,7 @@
-/* The value of an item is a list of records: limit (1 byte), size (1), and that many bytes, which
- * are a position, a name, or a due time and a count. */
+/* Counts each user's transactions, delayed messages, topics and consumer groups (see tally.h).
+ *
+ * A tally is saved as one item, whose value is a list of records: limit (1 byte), size (1), and
+ * that many bytes, which are a position, a name, or a due time and a count. */
 #include "broker/core/quota/tally.h"
 
 #include "broker/core/broker.h"
@@ -8,13 +10,16 @@
 #include <stdlib.h>
 
 enum {
-    PROPOSAL_MS = 5000, /* What has not appeared by then was not created. */
+    /* A proposed topic or consumer group that has not appeared after this long stops counting. */
+    PROPOSAL_MS = 5000,
     CHECKS_PER_TICK = 512,
     VISITS_PER_TICK = 256,
     SAVE_PERIOD_MS = 1000,
     SAVED_BYTES_PER_MS = 64,
     SLOT_MIN_MS = 128,
-    SLOT_DIVISOR = 16, /* With it, about 32 slots are in use for each doubling of the delay. */
+    /* A slot spans at most this fraction of its delay, so each doubling of the delay takes about 32
+     * slots. */
+    SLOT_DIVISOR = 16,
     SLOTS_MAX = 1024,
     HEAD_SIZE = 2,
     POSITION_SIZE = 8,
@@ -27,7 +32,7 @@ static_assert(QUOTA_TRANSACTIONS_MAX * (HEAD_SIZE + POSITION_SIZE) +
                   ITEM_VALUE_MAX,
               "an item holds a full tally");
 
-/* Delayed messages that are all due by one time of the log. */
+/* A count of delayed messages that are all due by `due_ms`, on the log's clock. */
 struct slot {
     uint64_t due_ms;
     uint64_t count;
@@ -38,18 +43,20 @@ struct tally {
     struct name user;
     uint64_t counts[QUOTA_LIMITS];
     struct list holdings;
-    struct slot *slots; /* Ascending. */
+    struct slot *slots; /* Sorted by ascending due time. */
     size_t slot_count;
     bool unsaved;
-    uint64_t save_ms; /* Monotonic: not before. */
+    uint64_t save_ms; /* Monotonic time before which the tally is not saved again. */
 };
 
 struct holding {
-    struct map_node node; /* By `key`. */
+    struct map_node node; /* Keyed by `key`. */
     struct list in_tally;
     struct tally *tally;
-    uint64_t expected_until_ms; /* Monotonic; 0 once it was seen in the state. */
-    uint8_t key[];              /* Limit, then position or name. */
+    /* Monotonic time until which the holding counts even if the state lacks it; 0 once it was seen
+     * there. */
+    uint64_t expected_until_ms;
+    uint8_t key[]; /* The limit (1 byte), then the transaction's position or the name. */
 };
 
 static uint64_t monotonic_ms(const struct broker *broker)
@@ -93,7 +100,8 @@ static bool is_in_state(const struct machine *machine, enum quota_limit limit, s
            (half->state == TRANSACTION_PENDING || half->state == TRANSACTION_EXPIRED);
 }
 
-/* False if it has ended, and is freed. Accepts NULL. */
+/* Checks that a counted transaction, topic or consumer group still exists. If not, frees the
+ * holding and returns false. Accepts NULL. */
 static bool check(struct broker *broker, struct tallies *tallies, struct holding *holding)
 {
     if (holding == NULL) {
@@ -102,7 +110,8 @@ static bool check(struct broker *broker, struct tallies *tallies, struct holding
     if (is_in_state(broker->machine, holding->key[0], slice_from(holding->node.key, 1))) {
         holding->expected_until_ms = 0;
     } else if (monotonic_ms(broker) >= holding->expected_until_ms) {
-        holding->tally->unsaved = true; // Or a name that another user takes would count for both.
+        // Save the tally again, or the name would count twice once another user takes it.
+        holding->tally->unsaved = true;
         holding_free(tallies, holding);
         return false;
     }
@@ -195,7 +204,7 @@ static void add_slot(struct tally *tally, struct slot slot)
         }
     }
     tally->counts[QUOTA_DELAYS] += slot.count;
-    if (tally->slot_count == SLOTS_MAX) { // Only if the log's time has gone astray.
+    if (tally->slot_count == SLOTS_MAX) { // The slots run out only if the log's clock has jumped.
         tally->slots[low < SLOTS_MAX ? low : SLOTS_MAX - 1].count += slot.count;
     } else if (low < tally->slot_count && tally->slots[low].due_ms == slot.due_ms) {
         tally->slots[low].count += slot.count;
@@ -293,7 +302,8 @@ static void encode(const struct tally *tally, struct buf *out)
     }
 }
 
-/* Returns its size. A proposal is lost only with leadership, and the tally in memory with it. */
+/* Proposes the tally if it has changed, and returns its size. Nothing awaits the result: a proposal
+ * is lost only with leadership, and then the tally in memory is dropped too. */
 static size_t save(struct broker *broker, struct tally *tally)
 {
     struct buf value = {0};

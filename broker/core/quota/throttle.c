@@ -9,7 +9,8 @@ enum { TURN_BYTES_MAX = 1024 * 1024 };
 
 struct lane_key {
     uint64_t channel_id;
-    uint64_t topic_hash; /* Two topics that collide merely share their order. */
+    /* Two topics with the same hash merely have their held sends ordered together. */
+    uint64_t topic_hash;
 };
 
 struct lane {
@@ -24,8 +25,8 @@ struct held {
     struct reply_to to;
     struct holder *holder;
     size_t size;
-    struct lane *lane;       /* NULL unless it is a send. */
-    struct command *command; /* NULL: a rejection. */
+    struct lane *lane;       /* NULL unless the request is a send. */
+    struct command *command; /* A copy of the request; NULL for a delayed rejection. */
     uint64_t since_ms;
     enum status status;
     char remark[];
@@ -61,14 +62,16 @@ static struct lane *lane_enter(struct throttle *throttle, struct lane_key key, u
     return lane;
 }
 
-/* NULL if the client may not take that many bytes beyond the record's own. */
+/* Allocates a record that counts against the client's share of memory, together with `bytes` more
+ * for the request. Returns NULL if that exceeds the share. */
 static struct held *held_new(struct broker *broker, struct throttle *throttle,
                              const struct request *request, const char *remark, size_t bytes)
 {
     struct holder *holder = channel_holder(&broker->channels, request->channel);
     size_t remark_size = strlen(remark) + 1;
     size_t size = sizeof(struct held) + remark_size + bytes;
-    // Requests leave a part of the memory to rejections, which would otherwise be prompt.
+    // Held requests may use only three quarters of the memory. The rest is for delayed rejections,
+    // which would otherwise have to be sent at once.
     size_t limit = bytes > 0 ? THROTTLE_BYTES_MAX / 4 * 3 : THROTTLE_BYTES_MAX;
     if (!holder_may_take(holder, SHARE_THROTTLED_BYTES, throttle->size + size, limit)) {
         return NULL;

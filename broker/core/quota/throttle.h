@@ -11,23 +11,25 @@
 
 enum { THROTTLE_BYTES_MAX = LIMITS_PICK(32768, 256) * 1024 };
 
-/* A zeroed one is empty. */
+/* A zeroed throttle is valid and empty. */
 struct throttle {
     struct heap due;
-    struct map lanes; /* The held sends of one connection to one topic. */
-    size_t size;      /* Bytes. */
+    /* One struct lane per connection and topic with held sends, to keep them in order. */
+    struct map lanes;
+    size_t size; /* The bytes of all held requests and rejections. */
     uint64_t sequence;
 };
 
-/* Responds to all that wait with STATUS_SHUTTING_DOWN, or with their rejection. */
+/* Responds to each held request with STATUS_SHUTTING_DOWN, and sends the pending rejections. */
 void throttle_close(struct broker *broker, struct throttle *throttle);
 
 /* Whether a send must wait behind earlier ones of its connection to that topic. */
 bool throttle_is_behind(const struct throttle *throttle, const struct request *request,
                         struct slice topic);
 
-/* Copy a request and dispatch it again at due_ms, with request->held_since_ms set. With a `topic`
- * it is a send, which does not overtake others. False if memory does not allow that. */
+/* Copies a request and dispatches it again at due_ms, with request->held_since_ms set. Pass `topic`
+ * for a send, so that it does not overtake earlier ones. Returns false if the memory limit is
+ * reached. */
 WARN_UNUSED bool throttle_hold(struct broker *broker, struct throttle *throttle,
                                const struct request *request, struct slice topic, uint64_t due_ms);
 
@@ -36,7 +38,8 @@ WARN_UNUSED bool throttle_hold(struct broker *broker, struct throttle *throttle,
 enum status throttle_reject(struct broker *broker, struct throttle *throttle,
                             const struct request *request, enum status status, uint64_t due_ms);
 
-/* Each loop iteration: release what is due, or everything if this replica no longer leads. */
+/* Call in each loop iteration. Releases the requests that are due, or all if this replica no longer
+ * leads. */
 void throttle_turn(struct broker *broker, struct throttle *throttle);
 
 #endif

@@ -21,9 +21,9 @@ struct acl_rules {
 struct acl_files {
     const char *path;
     const struct log *log;
-    _Atomic uint64_t due_ms; /* UINT64_MAX during a reload. */
-    uint64_t digest;         /* Of the content; belongs to the thread that reloads. */
-    pthread_mutex_t lock;    /* Keeps `newest` alive while a group takes its reference. */
+    _Atomic uint64_t due_ms; /* Monotonic time of the next reload; UINT64_MAX during one. */
+    uint64_t digest; /* A hash of the files' content. Only the thread that reloads may use it. */
+    pthread_mutex_t lock; /* Keeps `newest` alive while a group takes its reference. */
     struct acl_rules *_Atomic newest;
 };
 
@@ -34,9 +34,10 @@ struct acl_load {
         char *path;
         struct buf text;
     } files[FILES_MAX];
-    uint64_t digest; /* Of the previous load, then of this one. */
+    /* A hash of the files' content: first that of the previous load, then of this one. */
+    uint64_t digest;
     bool changed;
-    struct plain_acl *acl; /* If changed and valid. */
+    struct plain_acl *acl; /* The parsed rules; NULL unless the files have changed and are valid. */
     char error[512];
 };
 

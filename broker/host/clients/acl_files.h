@@ -16,12 +16,13 @@ struct plain_acl;
  * Errors: STATUS_INVALID_ARGUMENT  logged */
 WARN_UNUSED enum status acl_files_open(const struct settings *settings, const struct log *log,
                                        struct acl_files **files);
-/* After all groups have released their rules. Accepts NULL. */
+/* Call after all groups have released their rules. Accepts NULL. */
 void acl_files_close(struct acl_files *files);
 
 /* True for one caller once a reload is due. That caller must call acl_files_reload(). */
 bool acl_files_take_turn(struct acl_files *files, uint64_t monotonic_ms);
-/* Blocks. Invalid files are logged, and the previous rules stay in effect. */
+/* Reads the ACL files again; blocks. Invalid files are logged, and the previous rules stay in
+ * effect. */
 void acl_files_reload(struct acl_files *files);
 
 /* Exchanges the reference in *rules, which may be NULL, for one to the newest rules. Returns them;

@@ -42,7 +42,8 @@ void group_access_tick(struct group_host *host, uint64_t now)
         return;
     }
     follow_files(host);
-    // Any running group may reload, so a group that is closed for a resync delays nothing.
+    // Whichever running group comes first reloads the node's ACL files, so that a group that is
+    // closed for a resync does not delay it.
     if (access->reload.data == NULL && acl_files_take_turn(access->files, now)) {
         access->reload.data = access;
         loop_work(&host->loop, host->seat, WORK_ORDINARY, &access->reload, reload, after_reload);

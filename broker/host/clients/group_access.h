@@ -10,16 +10,18 @@ struct group_host;
 
 struct group_access {
     struct conn_gate gate;
-    struct acl_files *files; /* The node's; NULL: it has none. */
-    struct acl_rules *rules; /* One reference, which outlasts a resync; or NULL. */
+    struct acl_files *files; /* The node's ACL files; NULL if it has none. */
+    /* This group's reference to the current rules, or NULL. It outlasts a resync. */
+    struct acl_rules *rules;
     uv_work_t reload;
 };
 
-/* Before the first client is accepted. */
+/* Call before the first client is accepted. */
 void group_access_open(struct group_host *host);
-/* Each tick: take over new rules, and close connections that have not authenticated in time. */
+/* Call on each tick. Adopts new ACL rules, and closes connections that have not authenticated in
+ * time. */
 void group_access_tick(struct group_host *host, uint64_t now);
-/* After the loop has ended for good. */
+/* Call after the group's loop has ended for good. */
 void group_access_close(struct group_host *host);
 
 #endif

@@ -1,4 +1,6 @@
-/* A group's listeners and the connections that they accepted. Loop thread only. */
+/* The client side of a replica: its listeners and the connections that they accepted. Beyond the
+ * connection limit, a few reserved places remain for nodes and administrators, so that a flood of
+ * clients cannot lock them out. Loop thread only. */
 #ifndef BROKER_HOST_CLIENTS_GROUP_CLIENTS_H
 #define BROKER_HOST_CLIENTS_GROUP_CLIENTS_H
 
@@ -11,7 +13,7 @@ struct group_host;
 /* Connections of applications, by their protocol. Nodes, tools and probes are not among them. */
 struct client_counts {
     size_t remoting;
-    size_t grpc; /* Those that gateways have opened for their clients. */
+    size_t grpc; /* Connections that gRPC gateways have opened for their clients. */
 };
 
 /* Valid when zeroed. The counters outlast a resync. */
@@ -21,22 +23,27 @@ struct group_clients {
     bool vip_open;
     struct list connections; /* Owns each struct client_conn until its connection has closed. */
     size_t count;
-    size_t
-        reserved_count; /* Of them, those beyond maxConnections or the descriptors for clients: */
-    struct conn_gate unplaced;       /* before their first request, */
-    struct conn_gate administrators; /* and after it, */
-    struct conn_gate nodes;          /* unless they have proved to be nodes. */
+    /* The connections in reserved places: those accepted beyond maxConnections or the clients' file
+     * descriptors. */
+    size_t reserved_count;
+    /* Limits the reserved connections that have not sent their first request. */
+    struct conn_gate unplaced;
+    struct conn_gate administrators; /* Limits the reserved connections of administrators. */
+    /* Limits the reserved connections of nodes that have not shown the cluster key. */
+    struct conn_gate nodes;
     struct client_counts applications;
     struct conn_share share;
-    uint64_t evictions; /* The broker's counter when it was last acted on. */
-    uint64_t rejected;  /* For lack of descriptors. */
+    /* The broker's count of evictions when revoked users' connections were last handled. */
+    uint64_t evictions;
+    uint64_t rejected; /* The number of connections rejected for lack of file descriptors. */
     uint64_t rejection_log_due_ms;
-    void (*on_closed)(struct group_host *host); /* Set while closing. */
+    /* The callback of group_clients_close(); set only while closing. */
+    void (*on_closed)(struct group_host *host);
 };
 
 /* Listen on the client port. Errors: as listener_open(), logged. */
 WARN_UNUSED enum status group_clients_open(struct group_host *host);
-/* Each tick. */
+/* Call on each tick. */
 void group_clients_tick(struct group_host *host);
 /* Listen on the VIP port too, or log why not. */
 void group_open_vip(struct group_host *host);
@@ -44,7 +51,7 @@ void group_open_vip(struct group_host *host);
  * perhaps before this returns. */
 void group_clients_close(struct group_host *host, void (*on_closed)(struct group_host *host));
 
-/* A listener's on_pending: accept a client. */
+/* The listeners' on_pending callback: accepts a client. */
 void group_on_pending(struct listener *listener);
 
 #endif

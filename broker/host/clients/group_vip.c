@@ -16,7 +16,8 @@ static bool has_port(const struct group_settings *group, int64_t offset, uint32_
     return found;
 }
 
-/* With a record, any group may come to this node. */
+/* Whether a group of the cluster could use this port here. With a cluster record, any group may be
+ * moved to this node. */
 static bool is_reserved(const struct settings *settings, const struct topology *topology,
                         uint32_t port)
 {
@@ -35,7 +36,8 @@ static bool is_reserved(const struct settings *settings, const struct topology *
     return found;
 }
 
-/* On any host: two addresses may name the same one, and its server may start after us. */
+/* Whether the port is configured for a nameserver or a group, on any host. Hosts are not compared,
+ * because two addresses may name the same one, and its server may start after this node. */
 static bool is_configured(const struct settings *settings, const struct node_view *view,
                           uint32_t port)
 {

@@ -4,11 +4,15 @@
 #include <inttypes.h>
 
 enum {
-    SETTLE_MS = 1100, /* Longer than the period at which the disk is measured. */
-    /* Equal disks cross the ratio together: a leader gives the others time to report it. */
+    /* The wait after deleting quarantined files; longer than the period at which the disk is
+     * measured. */
+    SETTLE_MS = 1100,
+    /* A leader with a full disk waits this long before it steps down. Equal disks fill up together,
+     * and the other members need time to report that. */
     LEADER_GRACE_MS = 3000,
-    /* Declining leadership reconnects the links. If that hid the other members' space, the replica
-     * would stop declining and reconnect again, forever. */
+    /* How long a disconnected member still counts as having space. Declining leadership reconnects
+     * the links, and if that hid the others' space, the replica would stop declining and reconnect
+     * again, forever. */
     RECONNECT_GRACE_MS = 3000,
 };
 
@@ -47,11 +51,13 @@ static void start_purge(struct group_host *host)
     struct disk_pressure *pressure = &host->pressure;
     struct replica_view view;
     replica_host_glance(host->replica, &view);
-    // Until the replica has recovered, quarantined files may hold the last copy of an entry.
+    // Delete quarantined files only once the replica has recovered. Until then they may hold the
+    // last copy of an entry.
     pressure->may_purge = !view.abstaining && view.state.leader_id != 0;
     for (size_t i = 0; i < host->view->plan.count; i++) {
         const struct planned_replica *replica = &host->view->plan.replicas[i];
-        // The metadata group's files are small, and it may be down for long.
+        // Do not wait for the metadata group to delete its quarantined files: they are small, and
+        // it may be down for long.
         if (replica->problem[0] == '\0' && !replica->group.metadata) {
             const struct name *name = &replica->group.name;
             buf_put_slice(&pressure->groups, slice_of(name->text, name->size + 1U));
@@ -76,7 +82,8 @@ static void measure(struct group_host *host, uint64_t now)
     host->pressure.over_ratio = over;
 }
 
-/* A member that is away counts neither as full nor as having space. */
+/* Compares the voters' disks, to decide whether to decline leadership or allow early deletion. A
+ * disconnected member counts neither as full nor as having space. */
 static void compare_members(struct group_host *host, uint64_t now)
 {
     struct disk_pressure *pressure = &host->pressure;

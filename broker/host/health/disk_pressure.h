@@ -1,6 +1,6 @@
 /* What a replica does when its disk is over diskSpaceCleanForciblyRatio, before any message is
- * deleted for it: it deletes quarantined files, tells the other members, and leaves leadership to
- * one that has space. Loop thread only. */
+ * deleted to free space: it deletes quarantined files, tells the other members, and leaves
+ * leadership to a member that has space. Loop thread only. */
 #ifndef BROKER_HOST_HEALTH_DISK_PRESSURE_H
 #define BROKER_HOST_HEALTH_DISK_PRESSURE_H
 
@@ -12,23 +12,26 @@ struct group_host;
 struct disk_pressure {
     enum {
         PRESSURE_NONE,
-        PRESSURE_PURGING,   /* Another thread deletes quarantined files. */
-        PRESSURE_SETTLING,  /* Until the disk has been measured again. */
+        PRESSURE_PURGING,   /* Another thread is deleting quarantined files. */
+        PRESSURE_SETTLING,  /* Waiting for the next measurement of the disk. */
         PRESSURE_CONFIRMED, /* The node has no quarantined files, and still too little space. */
     } state;
     bool over_ratio;
-    bool declines;           /* Leadership, because another member has space. */
-    bool group_full;         /* Early deletion is justified. */
-    uint64_t since_ms;       /* Of over_ratio. Monotonic. */
-    uint64_t space_until_ms; /* Another voter counts as having space until then. Monotonic. */
+    bool declines; /* This replica declines leadership, because another member has space. */
+    /* A majority of the voters lacks space and none has any, so messages may be deleted early. */
+    bool group_full;
+    uint64_t since_ms; /* Monotonic time at which `over_ratio` became true. */
+    /* Monotonic time until which another voter is assumed to have space, even if disconnected. */
+    uint64_t space_until_ms;
     uint64_t due_ms;
-    bool may_purge;    /* For the work, */
-    struct buf groups; /* as are the names of the node's groups, each with its NUL, */
-    bool quarantined;  /* and its result: some group of the node had such files. */
+    bool may_purge; /* Input of the purge job: it may delete this group's quarantined files. */
+    /* Input of the purge job: the names of the node's groups, each followed by NUL. */
+    struct buf groups;
+    bool quarantined; /* Result of the purge job: some group of the node had quarantined files. */
     uv_work_t work;
 };
 
-/* Each tick, after the disk was measured. */
+/* Call on each tick, after the disk was measured. */
 void disk_pressure_tick(struct group_host *host, uint64_t now);
 
 #endif

@@ -1,4 +1,6 @@
-/* The free space on a group's disk. Loop thread only. */
+/* Measures the free space on a group's disk, so that writes are rejected before it fills up. This
+ * folder watches a replica's disk and other faults, and makes it decline leadership while they
+ * last. Loop thread only. */
 #ifndef BROKER_HOST_HEALTH_GROUP_DISK_H
 #define BROKER_HOST_HEALTH_GROUP_DISK_H
 
@@ -9,15 +11,18 @@ struct group_host;
 
 /* Valid when zeroed. Sizes are in bytes, as of the last measurement. */
 struct disk_space {
-    uint64_t measured_ms; /* Monotonic. */
+    uint64_t measured_ms; /* Monotonic time of the last measurement. */
     uint64_t available;
-    uint64_t total;     /* 0 before the first measurement. */
-    bool low;           /* Below diskReserveSize. */
-    bool yields;        /* A trim on this node lacks space for its checkpoint. */
-    bool log_full_told; /* Since the disk became full. */
+    uint64_t total; /* 0 before the first measurement. */
+    bool low;       /* The free space is below diskReserveSize. */
+    /* The log gives up its reserved space, because a trim on this node lacks space for its
+     * checkpoint. */
+    bool yields;
+    bool log_full_told; /* The full log has been reported since the disk became full. */
 };
 
-/* Each tick: measure, and reject what the disk has no space for. */
+/* Call on each tick. Measures the disk, and makes the broker reject writes for which there is no
+ * space. */
 void group_look_at_disk(struct group_host *host, uint64_t now);
 
 #endif

@@ -8,9 +8,9 @@
 #include <stdio.h>
 
 enum {
-    DISTRUST_MS = 5000, /* After a hung sync ends, before the replica takes leadership again. */
+    DISTRUST_MS = 5000, /* After a hung sync ends, the replica declines leadership for this long. */
     REPORT_MS = 5000,
-    SLOW_DIVISOR = 8, /* A sync is slow from this part of diskStallTimeoutMs on. */
+    SLOW_DIVISOR = 8, /* A sync counts as slow once it takes diskStallTimeoutMs divided by this. */
     SLOW_CONFIRM_MS = 500,
     SLOW_DISTRUST_MS = 10000,
     SLOW_PROBE_MS = 5000,
@@ -32,7 +32,8 @@ const char *group_name_holder(const struct group_host *host)
     return host->registrar == NULL ? NULL : registrar_name_holder(host->registrar);
 }
 
-/* Counts ticks, not time, so that a pause of the whole process is not blamed on the disk. */
+/* Detects a sync that hangs. It counts ticks, not time, so that a pause of the whole process is not
+ * blamed on the disk. */
 static void watch_disk(struct group_host *host, const struct replica_view *view, uint64_t now)
 {
     struct disk_watch *watch = &host->faults.disk;
@@ -52,7 +53,8 @@ static void watch_disk(struct group_host *host, const struct replica_view *view,
     }
 }
 
-/* An idle group syncs nothing, so a slow disk would never be seen to recover. */
+/* Proposes a TICK now and then to force a sync. An idle group syncs nothing, so a slow disk would
+ * never be seen to recover. */
 static void probe_disk(struct group_host *host, uint64_t now)
 {
     struct buf *entry;
@@ -74,9 +76,11 @@ static void watch_speed(struct group_host *host, uint64_t sync_ms, uint64_t now)
         replica_host_view(host->replica, &view);
         slower = disk_slower_than_majority(&view, slow_ms);
     }
-    // In ticks, so that pauses of the whole process, which lengthen its syncs, do not confirm it.
+    // Count ticks rather than time: a pause of the whole process also lengthens a sync, and must
+    // not mark the disk as slow.
     watch->slower_ms = slower ? watch->slower_ms + BROKER_TICK_MS : 0;
-    // The others' next reports may show that they have slowed down too.
+    // Wait more than an election timeout before calling the disk slow, because the other members'
+    // next reports may show that they have slowed down too.
     bool slow = watch->slower_ms > SLOW_CONFIRM_MS + (uint64_t)host->group->election_timeout_ms;
     if (slow && !watch->slow) {
         log_error(&host->log, "the disk is much slower than the other members' disks",
@@ -92,7 +96,7 @@ static void watch_speed(struct group_host *host, uint64_t sync_ms, uint64_t now)
     }
 }
 
-/* A voter without which this replica does not vote; 0: none. */
+/* Returns a voter that this replica must hear from before it votes, or 0. */
 static uint64_t awaited_member(const struct group_host *host)
 {
     struct replica_view view;

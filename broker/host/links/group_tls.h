@@ -1,4 +1,4 @@
-/* The TLS contexts of one thread's connections: clients, nameservers and other nodes. */
+/* The TLS contexts of one thread's connections: with clients, nameservers and other nodes. */
 #ifndef BROKER_HOST_LINKS_GROUP_TLS_H
 #define BROKER_HOST_LINKS_GROUP_TLS_H
 
@@ -6,13 +6,16 @@
 #include "common/net/node_stream.h"
 
 struct group_tls {
-    struct tls *accepted; /* Of clients' connections; NULL: none is encrypted. */
-    bool only;            /* All are. */
-    bool disabled;        /* `accepted` takes the cluster key only. */
-    struct tls *made;     /* Of those that the node makes; NULL: they are not encrypted. */
+    struct tls *accepted; /* For connections from clients; NULL if none is encrypted. */
+    bool only;            /* Clients must use TLS. */
+    /* tls.server.mode is "disabled", so `accepted` admits only peers with the cluster key. */
+    bool disabled;
+    struct tls *made; /* For connections that the node makes; NULL if they are not encrypted. */
     struct node_tls node;
-    uint64_t expiry_ms;     /* The earlier tls_expiry_ms() of `accepted` and `made`; 0: none. */
-    uint64_t expiry_due_ms; /* Loop time at which to look again. */
+    /* The earlier certificate expiry (tls_expiry_ms()) of `accepted` and `made`; 0 if there is
+     * none. */
+    uint64_t expiry_ms;
+    uint64_t expiry_due_ms; /* Loop time at which expiry_ms is next updated. */
 };
 
 /* The contexts belong to `tls` until group_tls_close(), which also accepts a failed open.
@@ -22,7 +25,8 @@ WARN_UNUSED enum status group_tls_open(struct group_tls *tls, const struct setti
 void group_tls_close(struct group_tls *tls);
 /* Keeps expiry_ms current. */
 void group_tls_tick(struct group_tls *tls, uint64_t loop_ms);
-/* For connections to the leader, which like this node may be set to take no TLS; NULL: none. */
+/* The TLS context for connections to the leader, or NULL for none. It assumes that the leader has
+ * TLS disabled if this node has. */
 struct tls *group_tls_to_leader(const struct group_tls *tls);
 struct tls *group_tls_to_nameserver(const struct group_tls *tls);
 

@@ -9,10 +9,13 @@
 #include <stdio.h>
 
 enum {
-    POLL_MS = 1000, /* Also how long a silent nameserver holds up the others. */
+    /* The period of requests to a nameserver, and the longest that a silent one delays registering
+     * at the others. */
+    POLL_MS = 1000,
     RESPONSE_TIMEOUT_MS = 5000,
     PROBE_TIMEOUT_MS = 2000,
-    /* The holder may be a member that has moved, until that has had time to connect. */
+    /* A taken name is logged only after this delay. Its holder may be a member with a new address
+     * that has not connected yet. */
     MOVED_MEMBER_MS = 3000,
 };
 
@@ -80,7 +83,8 @@ static void on_probe_bytes(struct conn *conn, struct slice bytes)
     conn_close(conn, STATUS_OK);
 }
 
-/* Any sign of a listener counts: a secured broker may hang up on us. */
+/* Judges whether the name's holder is alive. Any sign of a listener counts, because a secured
+ * broker may just close the connection. */
 static void on_probe_close(struct conn *conn, enum status why)
 {
     struct name_check *check = conn_context(conn);
@@ -134,7 +138,8 @@ static bool is_ours(const struct broker *broker, struct slice address)
         struct host host;
         ours = members->client_host(members->context, others[i].id, &host) && is_at(host, address);
     }
-    // A former member that has not heard of its removal goes on registering.
+    // Any node of the topology counts as ours, because a former member that has not heard of its
+    // removal keeps registering.
     for (size_t id = 1; broker->topology != NULL && id <= NODE_ID_MAX && !ours; id++) {
         struct host node = broker->topology->nodes[id].client_host;
         ours = node.port != 0 &&
@@ -176,7 +181,8 @@ static void judge(struct name_check *check, const struct broker_data *listed)
         log_warn(broker->log, "taking over the route of another broker", "address=%.*s",
                  SLICE_ARGS(foreign->address));
     }
-    // Beside a member, a follower's address is that of a member that was moved or removed.
+    // If one of our members is listed too, a foreign follower address belongs to a member that was
+    // moved or removed, and is no conflict.
     bool ours = check->beside_ours && (foreign == NULL || foreign->id != 0);
     bool reserved =
         check->state == NAME_TAKEN && !source_route_displaces(broker, slice_text(check->holder));
@@ -262,8 +268,8 @@ void name_guard_poll(struct name_guard *guard, size_t index, struct conn *conn)
 bool name_guard_admits(struct name_guard *guard, size_t index)
 {
     uint64_t now = clock_monotonic_ms(guard->broker->ports->clock);
-    // Clients choose among the nameservers, so the name must be free at all that respond.
-    // Those of a mirror's source do not hold up the configured ones.
+    // Clients choose among the nameservers, so the name must be free at all that respond. The
+    // nameservers of a mirror's source cluster do not delay registering at the configured ones.
     bool held_up = false;
     for (size_t i = 0; i < (index < NAMESERVERS_MAX ? NAMESERVERS_MAX : NAME_CHECKS_MAX); i++) {
         const struct name_check *check = &guard->checks[i];
@@ -279,7 +285,7 @@ const char *name_guard_holder(const struct name_guard *guard)
 {
     const struct machine *machine = guard->broker->machine;
     if (machine != NULL && mirror_standing(machine).hidden) {
-        return NULL; // The name is meant to be another's.
+        return NULL; // While a mirror is hidden, its source is meant to hold the name.
     }
     for (size_t i = 0; i < NAME_CHECKS_MAX; i++) {
         if (guard->checks[i].state == NAME_LISTED || guard->checks[i].state == NAME_TAKEN) {

@@ -8,18 +8,19 @@ struct node_calls {
     struct loop_seat *seat;
     struct peer_calls *peers;
     struct loop_mail mail;
-    uv_mutex_t lock; /* For `asked`, and each call's state. */
+    uv_mutex_t lock; /* Guards `asked`, and each call's state. */
     struct list asked;
 };
 
-/* The node's loop frees an abandoned call, and the caller any other. */
+/* One request. The node's shared loop frees it if it was abandoned; otherwise the calling group
+ * does. */
 struct call {
     enum { CALL_ASKED, CALL_ANSWERED, CALL_ABANDONED } state;
     struct node_calls *calls;
     struct list in_node;
     struct host host;
     struct command *request;
-    struct command *response; /* NULL: none has come. */
+    struct command *response; /* NULL if no response has come. */
     struct list in_caller;
     struct loop_seat *seat;
     struct loop_mail answer;

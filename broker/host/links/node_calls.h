@@ -1,5 +1,6 @@
-/* Requests to other broker groups over connections that all groups of a node share. For what every
- * group asks of every other one, which would take the square of their number in connections. */
+/* Sends requests to other broker groups over connections that all groups of a node share. It is for
+ * requests that every group makes to every other, for which separate connections would grow with
+ * the square of the number of groups. */
 #ifndef BROKER_HOST_LINKS_NODE_CALLS_H
 #define BROKER_HOST_LINKS_NODE_CALLS_H
 
@@ -8,13 +9,14 @@
 
 struct node_calls;
 
-/* On the loop of `seat`, which `peers` uses too. Takes `peers`. */
+/* Runs on the loop of `seat`, which `peers` must use too. Takes ownership of `peers`. */
 struct node_calls *node_calls_new(struct loop_seat *seat, struct peer_calls *peers);
-/* On that loop, after every caller has closed. Free it once the loop has ended. */
+/* Call on the shared connections' loop, after every caller has closed. Free `calls` once that loop
+ * has ended. */
 void node_calls_close(struct node_calls *calls);
 void node_calls_free(struct node_calls *calls);
 
-/* A group's side; on its loop. */
+/* One group's handle for the node's shared connections. Used on that group's loop. */
 struct node_caller {
     struct node_calls *calls;
     struct loop_seat *seat;
@@ -22,10 +24,11 @@ struct node_caller {
 };
 
 void node_caller_init(struct node_caller *caller, struct node_calls *calls, struct loop_seat *seat);
-/* As peer_calls_ask(), but `done` is never called from in here. */
+/* Like peer_calls_ask(), but `done` is never called before this returns. */
 void node_caller_ask(struct node_caller *caller, struct host host, const struct command *request,
                      nameserver_cb *done, void *context);
-/* End all its calls without a response. It may ask again afterwards, but not meanwhile. */
+/* Ends all the caller's requests without a response. It may ask again afterwards, but not from
+ * their callbacks. */
 void node_caller_close(struct node_caller *caller);
 
 #endif

@@ -15,7 +15,8 @@ struct peer_calls {
     struct remote_options options;
     struct list peers; /* Least recently used first. */
     size_t count;
-    size_t references; /* The owner, and each remote that has not finished closing. */
+    /* One for the owner, and one for each remote that has not finished closing. */
+    size_t references;
 };
 
 struct call {

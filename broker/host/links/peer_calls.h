@@ -1,5 +1,5 @@
-/* Requests to other broker groups. All of them leave through peer_calls_ask(). Loop thread
- * only. */
+/* Sends requests to other broker groups, and keeps a connection to each address. All such requests
+ * go through peer_calls_ask(). Loop thread only. */
 #ifndef BROKER_HOST_LINKS_PEER_CALLS_H
 #define BROKER_HOST_LINKS_PEER_CALLS_H
 

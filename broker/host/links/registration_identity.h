@@ -4,8 +4,8 @@
 
 #include "broker/core/broker.h"
 
-/* The fields borrow from `texts`, which has room for two more numbers afterwards. The second field
- * is brokerAddr. */
+/* Adds the fields that identify the broker; the second is brokerAddr. They borrow from `texts`,
+ * which has space for two more numbers afterwards. */
 void registration_add_identity(const struct broker *broker, struct command *command,
                                uint64_t broker_id, struct buf *texts);
 

@@ -7,7 +7,8 @@
 
 #include <stdlib.h>
 
-/* Empty before the switch and after the finish. */
+/* The encoded source at whose nameservers to register. Empty before the mirror's switch and after
+ * it is finished. */
 static struct slice wanted(const struct broker *broker)
 {
     const struct mirror_standing mirror = mirror_standing(broker->machine);
@@ -73,7 +74,8 @@ void source_route_load(struct source_route *route, const struct broker *broker, 
 void source_route_outdate(struct source_route *route)
 {
     if (route->source.size > 0) {
-        buf_put_u8(&route->source, 0); // Not emptied, which would be current after the finish.
+        // Append rather than clear: an empty value is current once the mirror is finished.
+        buf_put_u8(&route->source, 0);
     }
 }
 

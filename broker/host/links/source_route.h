@@ -1,6 +1,6 @@
-/* The nameservers of the source that a group has replaced
- * (broker/features/mirror/state/mirror_state.h). Its clients go on asking them, so the group
- * registers there too, from the switch until the mirror is finished. Loop thread only. */
+/* The nameservers of a mirror's source cluster, once this group has replaced that source
+ * (broker/features/mirror/state/mirror_state.h). The source's clients keep asking them, so the
+ * group registers there too, from the switch until the mirror is finished. Loop thread only. */
 #ifndef BROKER_HOST_LINKS_SOURCE_ROUTE_H
 #define BROKER_HOST_LINKS_SOURCE_ROUTE_H
 
@@ -9,31 +9,33 @@
 
 struct tls;
 
-/* Zeroed, it has no nameservers. */
+/* When zeroed, it is valid and has no nameservers. */
 struct source_route {
-    size_t count; /* Without those at which the node registers anyway. */
+    /* The number of `hosts`. Nameservers at which the node registers anyway are left out. */
+    size_t count;
     struct host hosts[MIRROR_NAMESERVERS_MAX];
-    struct tls *tls; /* NULL: not encrypted. */
-    /* The source is Apache's. While it runs, a nameserver of release 4 gives it the route back with
-     * each of its registrations. */
+    struct tls *tls; /* NULL if the connections are not encrypted. */
+    /* The source is an Apache broker. While it runs, a RocketMQ 4 nameserver gives it the route
+     * back each time it registers. */
     bool contested;
-    struct buf source; /* private: what it was loaded from. */
+    struct buf source; /* Private: the encoded mirror source from which this was loaded. */
     bool owns_tls;     /* private */
 };
 
-/* Is it what the replicated state asks for? */
+/* Whether `route` still matches the mirror's source in the replicated state. */
 bool source_route_is_current(const struct source_route *route, const struct broker *broker);
-/* Makes it so; no connection may use its tls. A raftmq source's nameservers get key_tls, which is
- * borrowed, unless that is NULL. A failure is logged, and leaves it without nameservers. */
+/* Reloads `route` from the replicated state. No connection may be using its `tls`. A raftmq
+ * source's nameservers get key_tls, which is borrowed, unless that is NULL. A failure is logged,
+ * and leaves `route` without nameservers. */
 void source_route_load(struct source_route *route, const struct broker *broker,
                        struct tls *key_tls);
-/* namesrvAddr has gained or lost one of them, so it must be loaded again. */
+/* Forces a reload. Call when namesrvAddr has gained or lost one of the source's nameservers. */
 void source_route_outdate(struct source_route *route);
 void source_route_close(struct source_route *route);
 
-/* Is this an address of the source, whose route the group may take? */
+/* Whether this address belongs to the mirror's source, whose route the group may take over. */
 bool source_route_displaces(const struct broker *broker, struct slice address);
-/* Is this one of the source's nameservers, in whatever phase? */
+/* Whether this is a nameserver of the mirror's source, in any phase of the mirror. */
 bool source_route_has(const struct broker *broker, struct host nameserver);
 
 #endif

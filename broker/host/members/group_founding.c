@@ -4,7 +4,8 @@
 #include "broker/host/rules/common_level.h"
 #include "broker/machine/state/feature.h"
 
-/* A serving leader has applied the whole log, so for it this means that the log has no command. */
+/* Whether no command has been applied yet. A serving leader has applied its whole log, so there
+ * this means that the log has no command. */
 static bool is_new(const struct group_host *host)
 {
     return machine_applied_index(host->machine) == 0;
@@ -20,7 +21,8 @@ struct replica_state group_shown_state(const struct group_host *host, struct rep
 
 uint32_t group_required_level(const struct group_host *host)
 {
-    // Only a leader sends entries, and a follower's may yet be replaced.
+    // The unapplied first level counts only on a leader: only a leader sends entries, and a
+    // follower's entry may yet be replaced.
     bool sends = host->broker.state.role == REPLICA_ELECTED && is_new(host);
     uint32_t level = machine_feature_level(host->machine);
     return sends && host->founding.level > level ? host->founding.level : level;
@@ -31,7 +33,8 @@ void group_founding_dropped(struct group_host *host)
     host->founding.term = 0;
 }
 
-/* An earlier leader may have chosen it without a member that is connected now. */
+/* The feature level in the log's first command, or 0. An earlier leader may have chosen it without
+ * knowing a member that is connected now. */
 static uint32_t logged_level(struct group_host *host)
 {
     struct buf command = {0};
@@ -45,11 +48,12 @@ static uint32_t logged_level(struct group_host *host)
     return found ? operation.feature_level : 0;
 }
 
-/* Past the proposer, which takes entries only from a leader that serves. */
+/* Proposes the first feature level directly to Raft, because the proposer takes entries only from a
+ * leader that already serves. */
 static void propose(struct group_host *host, uint32_t level)
 {
     struct buf entry = {0};
-    timekeeper_on_leading(&host->broker); // The entry's time must not come from one clock.
+    timekeeper_on_leading(&host->broker); // Take the entry's time from a majority of clocks.
     entry_begin(&entry);
     entry_put_feature_level(&entry, level);
     entry_finish(&entry, broker_now_ms(&host->broker));
@@ -61,7 +65,8 @@ static void propose(struct group_host *host, uint32_t level)
     }
 }
 
-/* False while the level is not known, or not applied. */
+/* Chooses and proposes a new group's feature level. Returns true if the group may serve; false
+ * while the level is not known or not applied. */
 static bool settle_level(struct group_host *host, const struct replica_view *view)
 {
     struct group_founding *founding = &host->founding;
@@ -79,7 +84,7 @@ static bool settle_level(struct group_host *host, const struct replica_view *vie
     if (level > FEATURE_LEVEL_1) {
         propose(host, level);
     }
-    return level == FEATURE_LEVEL_1; // The first release knows no command for it.
+    return level == FEATURE_LEVEL_1; // Level 1 is not logged: its release has no such command.
 }
 
 void group_found(struct group_host *host)

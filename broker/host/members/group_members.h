@@ -1,5 +1,6 @@
-/* A replica's view of the other members: membership, leadership and the feature level. Loop thread
- * only. */
+/* A replica's dealings with the other members: membership changes, leadership and the feature
+ * level. It gives broker/core the members' state through ports, and carries out its decisions on
+ * the Raft replica. Loop thread only. */
 #ifndef BROKER_HOST_MEMBERS_GROUP_MEMBERS_H
 #define BROKER_HOST_MEMBERS_GROUP_MEMBERS_H
 
@@ -12,39 +13,48 @@ struct group_host;
 
 /* Valid when zeroed. It outlasts a resync. */
 struct group_membership {
-    uint64_t committed[2];   /* Indexes, at the last tick and at the one before. */
-    uint32_t proposed_level; /* Feature level on its way into the log; 0: none. */
-    bool drained;            /* By an operator. */
+    uint64_t committed[2];   /* The commit index at the last tick, and at the one before. */
+    uint32_t proposed_level; /* The feature level that is being proposed; 0 if none. */
+    bool drained;            /* An operator has drained this replica of leadership. */
     struct elections elections;
     char remark[128]; /* Why a change of the membership was rejected. */
     struct {
         uv_work_t work;
         bool marking;
-        bool marked; /* The pool's while `marking`. */
-    } loss;          /* Of the metadata group's last entries. */
+        /* The loss marker was written. Belongs to the pool's thread while `marking`. */
+        bool marked;
+        /* Writes MARK_LOST_ENTRIES before the metadata group accepts the loss of its last entries.
+         */
+    } loss;
 };
 
-/* What the core is told of the members, and can do to them. */
+/* The ports through which broker/core inspects and changes the group's members. */
 struct member_ports group_member_ports(struct group_host *host);
-/* A member that could take over at once, 0: none. */
+/* Returns a member that could take over leadership at once, or 0. */
 uint64_t group_ready_member(const struct group_host *host);
-/* A member that could take over at once but is over diskSpaceCleanForciblyRatio, 0: none. */
+/* Returns a member that could take over leadership at once but whose disk is over
+ * diskSpaceCleanForciblyRatio, or 0. */
 uint64_t group_crowded_member(const struct group_host *host);
-/* At the end of each tick: until the next one, a member that has all this is ready. */
+/* Call at the end of each tick. Notes the commit index, against which members are judged ready to
+ * take over leadership. */
 void group_note_committed(struct group_host *host);
-/* Tell the other members whether this replica wants no leadership: drained, or unfit. */
+/* Tells the other members whether this replica declines leadership, because it is drained or
+ * unfit. */
 void group_tell_drained(struct group_host *host);
 
-/* Each tick: enforce the feature level, and raise it if all members allow. */
+/* Call on each tick. Enforces the feature level, and raises it if all members support a higher
+ * one. */
 void group_update_feature_level(struct group_host *host);
 
-/* Each tick: add a change of leader to the election history. */
+/* Call on each tick. Adds a change of leader to the election history. */
 void group_observe_elections(struct group_host *host, uint64_t now);
-/* The replica closes, and will miss elections. */
+/* Call when the replica closes. It will miss elections, so the history forgets the current
+ * leader. */
 void group_forget_leader(struct group_host *host);
-/* Before leadership ends: a leader stops gathering, so that one-way commits reach its log. */
+/* Proposes the open batch at once. Call before leadership ends, so that one-way transaction commits
+ * still reach the log. */
 void group_propose_now(struct group_host *host);
-/* replica_host_transfer() that records why leadership moves. */
+/* Like replica_host_transfer(), but also records the reason for the election history. */
 void group_transfer(struct group_host *host, uint64_t target_id,
                     void (*done)(void *context, enum status status), void *context);
 

@@ -14,7 +14,7 @@ enum { SAMPLE_COUNT = 5, SAMPLE_SIZE = 4096 };
 
 struct diagnosis {
     uv_work_t work;
-    struct group_host *host; /* The pool reads only its directory and settings. */
+    struct group_host *host; /* The pool's thread reads only the host's directory and settings. */
     struct reply_to to;
     struct buf body;
     struct json_writer json;
@@ -84,7 +84,8 @@ static void measure(uv_work_t *work)
     }
 }
 
-/* The broker is still open: it closes only after the loop has run out of work. */
+/* Sends the measurements. The broker is still open, because it closes only after the loop has run
+ * out of work. */
 static void respond(uv_work_t *work, int status)
 {
     (void)status;

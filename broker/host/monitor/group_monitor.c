@@ -53,7 +53,8 @@ void group_monitor_init(struct group_host *host, struct group_feed *feed)
                 (size_t)config_integer(host->settings->config, "metricsSeriesMax"));
 }
 
-/* A full disk is no reason: the replica still serves consumers and forwards sends. */
+/* Returns why the replica cannot serve clients, or NULL. A full disk alone is no reason: the
+ * replica still serves consumers and forwards sends. */
 static const char *why_unready(const struct group_host *host, const struct replica_view *view)
 {
     const struct {
@@ -83,7 +84,8 @@ static const char *why_unready(const struct group_host *host, const struct repli
     return NULL;
 }
 
-/* The head of the list has been pending longest. An expired one that was rechecked may be older. */
+/* The age of the transaction that has been pending longest, which heads the list. An expired one
+ * that was made pending again may be older. */
 static uint64_t oldest_pending_ms(const struct broker *broker)
 {
     const struct transaction *oldest =
@@ -162,7 +164,8 @@ void group_monitor_tick(struct group_host *host, uint64_t now)
         group_series_free(atomic_exchange(&monitor->feed->series, series));
         monitor->scan_due_ms = now + SCAN_PERIOD_MS;
     }
-    host->broker.tick_stepped |= now >= monitor->scan_due_ms; // The scan needs further steps.
+    // Keep ticking: the scan of the meters needs further steps.
+    host->broker.tick_stepped |= now >= monitor->scan_due_ms;
 }
 
 void group_monitor_closing(struct group_host *host)

@@ -1,5 +1,6 @@
-/* Observes a group for operators and fills its feed. It outlives the replica, which closes for a
- * resync. Loop thread only. */
+/* Observes a group for operators: samples its metrics on each tick, and publishes them to the HTTP
+ * threads through a feed (group_feed.h). It outlives the replica, which closes for a resync. Loop
+ * thread only. */
 #ifndef BROKER_HOST_MONITOR_GROUP_MONITOR_H
 #define BROKER_HOST_MONITOR_GROUP_MONITOR_H
 
@@ -11,7 +12,7 @@ struct group_host;
 struct reply_to;
 
 struct group_monitor {
-    struct group_feed *feed; /* NULL: HTTP is off. */
+    struct group_feed *feed; /* NULL if the HTTP service is off. */
     struct meters meters;
     struct latency commit_latency;
     uint64_t scan_due_ms;
@@ -19,12 +20,12 @@ struct group_monitor {
 
 void group_monitor_init(struct group_host *host, struct group_feed *feed);
 void group_monitor_tick(struct group_host *host, uint64_t now);
-/* The replica is closing; no tick follows until it opens again. */
+/* Call when the replica is closing. No tick follows until it opens again. */
 void group_monitor_closing(struct group_host *host);
-/* The replica cannot open until there is free space. */
+/* Publishes that the replica cannot open until there is free disk space. */
 void group_monitor_disk_full(struct group_host *host);
 
-/* The port `diagnose`; context is the group_host. */
+/* Implements the broker's `diagnose` port. `context` is the group_host. */
 enum status group_diagnose(void *context, const struct reply_to *to);
 
 /* Add elections, latencies and delivered messages to the status. */

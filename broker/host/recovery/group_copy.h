@@ -1,4 +1,5 @@
-/* The full resync of a replica that has closed for it. Loop thread only. */
+/* Recovery of a replica that cannot go on with its data. The replica closes, replaces its data,
+ * usually by a full resync from another member, and opens again. Loop thread only. */
 #ifndef BROKER_HOST_RECOVERY_GROUP_COPY_H
 #define BROKER_HOST_RECOVERY_GROUP_COPY_H
 
@@ -8,21 +9,26 @@ struct group_host;
 
 /* Valid when zeroed. */
 struct resync {
-    struct group_copy wanted; /* Set when the replica begins to close. */
-    uint64_t due_ms;          /* Monotonic; the backoff after a failed resync ends then. */
-    bool leftover;            /* An unfinished resync is on the disk, */
-    uint64_t opened_index;    /* and this much was applied when the replica opened. */
+    /* What to resync, and from whom. Set when the replica begins to close. */
+    struct group_copy wanted;
+    uint64_t due_ms;       /* Monotonic time at which the backoff after a failed resync ends. */
+    bool leftover;         /* The files of an unfinished resync are on the disk. */
+    uint64_t opened_index; /* The applied index when the replica opened. */
     uv_work_t removal;
 };
 
-/* Each tick: is the replica to be closed for a copy? What it lacked may have come meanwhile. */
+/* Whether the replica should close for a full resync. Ask on each tick, because the entries that it
+ * lacked may arrive meanwhile. */
 bool group_wants_copy(const struct group_host *host, uint64_t now);
-/* Who may have a copy, and what we said: the last before the replica says no more. Until then it
- * may vote in a new term, or get from a new leader what it lacked. */
+/* Records the replica's term and vote, and the members that could serve a resync. Call as the last
+ * step before the replica closes: until then it may vote in a new term, or get the missing entries
+ * from a new leader. */
 void group_remember_for_copy(struct group_host *host);
-/* Replace the data of a group that was closed for it. Errors: as group_data_copy(), which see. */
+/* Replaces the data of a replica that has closed for recovery. Errors: those of
+ * group_data_copy(). */
 WARN_UNUSED enum status group_get_copy(struct group_host *host);
-/* When it was opened: is there part of a copy? Each tick: remove it if it is of no use. */
+/* group_look_for_copy() notes, when the replica opens, whether an unfinished resync is on the disk.
+ * group_look_at_copy() runs on each tick, and removes it once it is of no use. */
 void group_look_for_copy(struct group_host *host);
 void group_look_at_copy(struct group_host *host);
 

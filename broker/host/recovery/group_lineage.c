@@ -53,7 +53,8 @@ static void on_born(struct broker *broker, const struct waiter *waiter,
     lineage->retry_ms = result->status == STATUS_OK ? 0 : lineage->retry_ms;
 }
 
-/* A leader has applied all earlier terms' entries, so no other id can be on its way. */
+/* Proposes the group's id. A leader has applied all entries of earlier terms, so no other id can be
+ * on its way. */
 static void propose_id(struct group_host *host, uint64_t now)
 {
     struct broker *broker = &host->broker;
@@ -63,7 +64,8 @@ static void propose_id(struct group_host *host, uint64_t now)
         proposer_begin(&broker->proposer, OPERATION_SIZE, &entry) != STATUS_OK) {
         return;
     }
-    // An accepted loss may have taken the entry of an id that the directory still has.
+    // Reuse the directory's id if it has one: the entry that set it may be gone after an operator
+    // accepted a loss.
     uint64_t id = host->lineage.id != 0
                       ? host->lineage.id
                       : lineage_new_id(broker_now_ms(broker), random_next(&broker->random));

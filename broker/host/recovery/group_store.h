@@ -1,4 +1,5 @@
-/* The state machine and its store: opened, closed, and rebuilt when corrupt. Loop thread only. */
+/* Opens and closes the state machine and its store, and rebuilds the store when it is corrupt. Loop
+ * thread only. */
 #ifndef BROKER_HOST_RECOVERY_GROUP_STORE_H
 #define BROKER_HOST_RECOVERY_GROUP_STORE_H
 
@@ -12,19 +13,20 @@ struct group_host;
 
 /* Valid when zeroed. */
 struct store_rebuild {
-    bool postponed;  /* The store is corrupt, and cannot be rebuilt, or not yet. */
-    unsigned count;  /* Of rebuilds in quick succession. */
-    uint64_t due_ms; /* Monotonic; the backoff after the last rebuild ends then. */
+    bool postponed;  /* The store is corrupt, but its rebuild is not possible now. */
+    unsigned count;  /* The number of rebuilds in quick succession. */
+    uint64_t due_ms; /* Monotonic time at which the backoff after the last rebuild ends. */
 };
 
-/* The host owns both until group_close_store(), also after an error.
- * Errors: as kv_open_rocksdb() and machine_open(), logged. */
+/* Opens the store and the state machine. The host owns both until group_close_store(), even after
+ * an error. Errors: those of kv_open_rocksdb() and machine_open(), logged. */
 WARN_UNUSED enum status group_open_store(struct group_host *host);
 void group_close_store(struct group_host *host);
-/* Each tick: is it damaged? */
+/* Call on each tick. Checks whether the store is corrupt, and starts its recovery. */
 void group_look_at_store(struct group_host *host, uint64_t now);
-/* Are there others to copy from, if log or store are damaged, who can do without us? Voters count,
- * whatever is configured; before the replica has said who they are, those of the configuration. */
+/* Whether there are at least two other voters, so that the group can do without this replica while
+ * it resyncs. The voters come from the log, or from the configuration before the replica has
+ * opened. */
 bool group_can_copy(struct group_host *host);
 
 #endif

@@ -9,7 +9,9 @@
 
 enum {
     POLL_MS = 250,
-    RETRY_MS = LIMITS_PICK(10, 1) * 1000, /* A raised quota does not show as free space. */
+    /* Retry this often even if free space has not grown, because a raised disk quota does not show
+     * as free space. */
+    RETRY_MS = LIMITS_PICK(10, 1) * 1000,
     GROWTH_MIN = 1024 * 1024,
 };
 

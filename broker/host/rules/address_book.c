@@ -21,7 +21,8 @@ static bool is_same_machine(struct host a, struct host b)
     return b.port != 0 && host_equals(a, b);
 }
 
-/* The book has it, or else it runs on a recorded node for which the book has no other. */
+/* Whether a nameserver belongs to the original cluster: it is in the address book, or runs on a
+ * node of the topology for whose host the book has no other nameserver. */
 static bool knows_nameserver(const struct address_book *book, const struct topology *stored,
                              struct host nameserver)
 {
@@ -36,8 +37,8 @@ static bool knows_nameserver(const struct address_book *book, const struct topol
     return known || nameserver_list_has(&book->nameservers, nameserver);
 }
 
-/* A node that moves takes along at most its own nameserver. A copy has those of the other copies.
- */
+/* Whether namesrvAddr suggests that this host is a clone. A node that moves changes at most its own
+ * nameserver, but a clone lists those of the other clones. */
 static bool has_other_nameservers(const struct address_book *book, const struct settings *settings,
                                   const struct topology *stored)
 {
@@ -94,7 +95,8 @@ bool address_book_note_nameservers(struct address_book *book, const struct setti
 bool address_book_update(struct address_book *book, const struct settings *settings,
                          const struct topology *stored)
 {
-    // Earlier releases kept no book. A clone must have changed its own address, at least.
+    // Earlier releases kept no address book. Without one, `nodes` counts as edited only if this
+    // node's own address has changed, as a clone's must have.
     const struct host own = settings->base.members[0].raft_host;
     bool has_book = book->nodes[settings->node_id].configured.port != 0;
     bool may_be_edited =
@@ -142,7 +144,8 @@ struct node_set address_book_apply(const struct address_book *book, const struct
         if (listed == NULL || overruled.port == 0 || !host_equals(node->raft_host, overruled)) {
             continue;
         }
-        // A DLedger configuration has no client addresses of other nodes.
+        // A DLedger configuration has no client addresses of other nodes, so use the Raft host with
+        // the recorded client port.
         struct host client =
             listed->client_host.port != 0 ? listed->client_host : listed->raft_host;
         client.port = listed->client_host.port != 0 ? client.port : node->client_host.port;

@@ -3,9 +3,9 @@
 #include "common/base/feature_level.h"
 
 struct tally {
-    uint32_t level; /* Of the connected members. */
-    bool all;       /* They are all members, */
-    bool majority;  /* or a majority of the voters. */
+    uint32_t level; /* The highest feature level that all connected members support. */
+    bool all;       /* All members are connected. */
+    bool majority;  /* A majority of the voters is connected. */
 };
 
 static struct tally count(const struct replica_view *view, uint32_t level_max)
@@ -40,7 +40,7 @@ uint32_t first_level(const struct replica_view *view, uint32_t level_max, uint64
 {
     struct tally tally = count(view, level_max);
     if (tally.level == FEATURE_LEVEL_1) {
-        return FEATURE_LEVEL_1; // No absent member can lower it.
+        return FEATURE_LEVEL_1; // No need to wait: an absent member cannot lower it.
     }
     bool decided = tally.all || (tally.majority && waited_ms >= FIRST_LEVEL_WAIT_MS);
     return decided && !view->change_pending ? tally.level : 0;

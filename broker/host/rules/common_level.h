@@ -4,16 +4,16 @@
 
 #include "raft-glue/replica_host.h"
 
-/* How long a new group's leader waits for members that are not connected. All of them responded
- * when the group was founded, so this is ample for one that still runs. */
+/* How long a new group's leader waits for unconnected members before it picks the feature level.
+ * All of them responded when the group was founded, so this is ample for any that still runs. */
 enum { FIRST_LEVEL_WAIT_MS = 3000 };
 
-/* The highest level up to level_max that all members support. 0 while one is not connected, or the
- * membership is changing. */
+/* The highest feature level up to level_max that all members support. 0 while a member is not
+ * connected, or the membership is changing. */
 uint32_t common_level(const struct replica_view *view, uint32_t level_max);
 
-/* The level at which a new group begins; 0: not known yet. After the wait, a connected majority of
- * the voters decides it. */
+/* The feature level at which a new group begins; 0 if not known yet. After FIRST_LEVEL_WAIT_MS, a
+ * connected majority of the voters decides it. */
 uint32_t first_level(const struct replica_view *view, uint32_t level_max, uint64_t waited_ms);
 
 #endif

@@ -56,7 +56,8 @@ void elections_observe(struct elections *elections, const struct replica_view *v
 {
     uint64_t now = clock_monotonic_ms(clock);
     struct election *last = &elections->recent[(elections->count - 1) % ELECTIONS_KEPT];
-    // A leader that shuts down takes its own record with it.
+    // If the old leader disconnects just after a handover, record a shutdown: its own note of the
+    // reason has ended with its process.
     if (now < elections->watch_until_ms && disconnected(view, last->previous_id)) {
         last->reason = ELECTION_SHUTDOWN;
     }
@@ -64,7 +65,7 @@ void elections_observe(struct elections *elections, const struct replica_view *v
     if (view->state.leader_id == 0) {
         return;
     }
-    // A replica that starts under a sitting leader has seen no election.
+    // Record an election, unless this replica has just started and found a leader in place.
     if (view->state.term != elections->term &&
         (elections->leader_id != 0 || view->state.leader_id == self_id)) {
         enum election_reason reason = reason_of(elections, view, self_id, now);

@@ -3,7 +3,8 @@
 void gathering_note_commit(struct gathering *gathering, uint64_t term, uint64_t commit_ns,
                            uint64_t sync_ns)
 {
-    // Load makes commits slow too, so only the quickest ones tell the distance.
+    // Keep the term's minimums. Load slows commits too, so only the quickest ones show how distant
+    // the followers are.
     bool first = term != gathering->term;
     gathering->term = term;
     gathering->commit_ns =

@@ -12,11 +12,13 @@ static const struct state_rule stopping_rules[] = {
     [STOPPED] = {"stopped", STATE_BIT(RUNNING)},
 };
 
-/* Every state ends when the replica opens, and can give way to an operator's command. */
+/* The transitions allowed from every state: the replica opens, its data is superseded, or an
+ * operator makes it the only member. */
 #define ALWAYS                                                                                     \
     (STATE_BIT(RECOVERY_NONE) | STATE_BIT(RECOVERY_SUPERSEDED) | STATE_BIT(RECOVERY_ALONE))
 
-/* Only the leader's permission leads from a corrupt state to its remedy. */
+/* The allowed transitions. A corrupt replica moves on to its remedy only with the leader's
+ * permission to go offline. */
 static const struct state_rule recovery_rules[] = {
     [RECOVERY_NONE] = {"none", ALWAYS | STATE_BIT(RECOVERY_STORE_CORRUPT) |
                                    STATE_BIT(RECOVERY_LOG_CORRUPT) | STATE_BIT(RECOVERY_REOPEN) |

@@ -1,11 +1,12 @@
-/* The two state machines of a group's host: its life cycle and its recovery. Pure. */
+/* The two state machines of a group's host: its life cycle and its recovery. Like all rules in this
+ * folder, they do no I/O and take their facts as arguments, so they can be tested alone. */
 #ifndef BROKER_HOST_RULES_GROUP_STATES_H
 #define BROKER_HOST_RULES_GROUP_STATES_H
 
 #include <stdbool.h>
 
-/* In the order of stopping; each step starts the next from its callback. A group that stopped to
- * recover runs again. */
+/* A group's life cycle, in the order of stopping. Each step's callback starts the next. A group
+ * that stopped in order to recover runs again. */
 enum stopping {
     NOT_OPEN,
     RUNNING,
@@ -16,23 +17,26 @@ enum stopping {
     STOPPED
 };
 
-/* What a replica needs that it cannot do while it runs. Corrupt frames need none of this. A later
- * state overrides an earlier one, and opening returns to the first. */
+/* The recovery that a replica needs and cannot do while it runs. Corrupt frames are repaired
+ * without any of these. A later state overrides an earlier one, and opening the replica returns to
+ * RECOVERY_NONE. */
 enum recovery {
     RECOVERY_NONE,
-    /* It runs on until the group can do without it. */
+    /* In the next two states, the replica keeps running until the group can do without it. */
     RECOVERY_STORE_CORRUPT,
-    RECOVERY_LOG_CORRUPT, /* Beyond repair. */
-    /* It is closing or closed. */
-    RECOVERY_REOPEN,   /* The store takes writes again only after that. */
-    RECOVERY_CATCH_UP, /* Full resync, because the leader trimmed entries that it lacks. */
+    RECOVERY_LOG_CORRUPT, /* The log is corrupt beyond repair in place. */
+    /* In this state and all later ones, the replica is closing or closed. */
+    RECOVERY_REOPEN, /* The store must be reopened before it takes writes again. */
+    /* Full resync, because the leader has trimmed entries that the replica lacks. */
+    RECOVERY_CATCH_UP,
     RECOVERY_REBUILD_STORE,
-    RECOVERY_REPLACE,    /* Quarantine, then full resync. */
-    RECOVERY_SUPERSEDED, /* Its data is of another lineage: quarantine, then start empty. */
-    RECOVERY_ALONE,      /* An operator makes it the only member. */
+    RECOVERY_REPLACE, /* Quarantine the corrupt data, then do a full resync. */
+    /* The data has another group id or an earlier epoch: quarantine it, then start empty. */
+    RECOVERY_SUPERSEDED,
+    RECOVERY_ALONE, /* An operator is making this replica the only member. */
 };
 
-/* Both abort on a transition that their table lacks. */
+/* Both functions change the state, and abort on a transition that is not allowed. */
 void stopping_move(enum stopping *state, enum stopping to);
 void recovery_move(enum recovery *state, enum recovery to);
 

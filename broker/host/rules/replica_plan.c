@@ -11,12 +11,13 @@ enum { LOOPBACK = 0x7F000001 };
 struct sources {
     const struct settings *settings;
     const struct topology *topology;
-    const struct topology_group *recorded; /* NULL: the topology lacks it. */
+    const struct topology_group *recorded; /* NULL if the topology lacks the group. */
     int32_t number;
-    int64_t offset; /* Of its ports from those of the configured nodes. */
+    int64_t offset; /* The offset of the group's ports from those in the `nodes` setting. */
 };
 
-/* Port 0 if there is no such port. */
+/* Adds `offset` to the host's port. The result has port 0 if the host has none, or the sum is out
+ * of range. */
 static struct host shifted(struct host host, int64_t offset)
 {
     int64_t port = host.port + offset;
@@ -55,7 +56,7 @@ static struct member_settings member_of(const struct sources *sources, uint64_t 
         int32_t number = sources->recorded->number;
         member.client_host = topology_address(sources->topology, number, node->client_host);
         member.raft_host = topology_address(sources->topology, number, node->raft_host);
-        if (number == METADATA_NUMBER) { // The topology may not know a new offset yet.
+        if (number == METADATA_NUMBER) { // The topology may have an outdated port offset.
             member.client_host = shifted(node->client_host, sources->offset);
             member.raft_host = shifted(node->raft_host, sources->offset);
         }
@@ -89,7 +90,9 @@ static void place(const struct sources *sources, const struct node_set *members,
     }
 }
 
-/* A group that only the configurations place may have any position there, as in release 0.2. */
+/* Returns another group that has this group's number in the topology, or NULL. A group that only
+ * the configurations place does not count, because it may have any position in `groups`, as in
+ * release 0.2. */
 static const struct topology_group *owner_of_number(const struct sources *sources)
 {
     const struct topology_group *owner =
@@ -144,8 +147,9 @@ static bool is_transient(const struct sources *sources)
     return transient;
 }
 
-/* A member that has never reported has no address here; the group's log has it. A node must not
- * seem alone, though, or it could found the group again. */
+/* Leaves out members that have never reported an address; the group's log has theirs. If only one
+ * member would remain, all are kept, because a node that seems alone could found the group
+ * again. */
 static struct node_set with_addresses(const struct sources *sources, struct node_set members)
 {
     struct node_set known = members;
@@ -159,7 +163,8 @@ static struct node_set with_addresses(const struct sources *sources, struct node
     return node_set_count(&known) > 1 ? known : members;
 }
 
-/* `configured` are the members that the configuration gives the group. */
+/* Adds the group to the plan if this node should run a replica of it. `configured` has the members
+ * that the configuration gives the group. */
 static void consider(const struct sources *sources, const struct name *name,
                      const struct node_set *configured, struct replica_plan *plan)
 {
@@ -190,7 +195,8 @@ static void consider(const struct sources *sources, const struct name *name,
     struct node_set members = member ? recorded->replicas : *configured;
     if (!member && recorded != NULL && node_set_count(configured) == 1 &&
         node_set_count(&recorded->replicas) < MEMBERS_MAX) {
-        members = recorded->replicas; // Alone, it would found the group again.
+        // Add the recorded replicas: alone, this node would found the group again.
+        members = recorded->replicas;
         node_set_put(&members, self, true);
     }
     members = with_addresses(sources, members);
@@ -203,7 +209,8 @@ static void consider_configured(const struct settings *settings, const struct to
                                 const struct group_settings *group, struct replica_plan *plan)
 {
     struct sources sources = sources_of(settings, topology, name_slice(&group->name));
-    sources.number = group->number; // A name may be listed twice if there is no record.
+    // Do not go by name: without a cluster record, a name may be listed twice.
+    sources.number = group->number;
     sources.offset = (int64_t)group->number * settings->port_step;
     consider(&sources, &group->name, &settings->listed[group->number].members, plan);
 }
@@ -285,7 +292,7 @@ size_t replica_plan_metadata_hosts(const struct settings *settings, const struct
             hosts[count++] = host;
         }
     }
-    NODE_SET_FOREACH(id, &members) // One may have moved since the configuration was written.
+    NODE_SET_FOREACH(id, &members) // Add the topology's addresses too: a node may have moved.
     {
         struct host host = topology == NULL
                                ? (struct host){0}

@@ -1,5 +1,5 @@
-/* Which replicas a node runs, from its configuration and its copy of the topology. Wherever a
- * topology is a parameter, NULL means that the node has none. Pure; any thread. */
+/* Computes which replicas a node runs, from its configuration and its copy of the topology.
+ * Wherever a topology is a parameter, NULL means that the node has none. Pure; any thread. */
 #ifndef BROKER_HOST_RULES_REPLICA_PLAN_H
 #define BROKER_HOST_RULES_REPLICA_PLAN_H
 
@@ -9,16 +9,16 @@ enum { REPLICAS_MAX = GROUPS_PER_NODE_MAX + 1, PROBLEM_SIZE = 400 };
 
 struct planned_replica {
     struct group_settings group;
-    bool configured; /* `groups` names it for this node. */
-    /* It is arriving or leaving, so it says nothing about the node's readiness. */
+    bool configured; /* The `groups` setting places this replica on the node. */
+    /* The replica is arriving or leaving, so it does not count toward the node's readiness. */
     bool transient;
-    char problem[PROBLEM_SIZE]; /* Why it must not run; empty: it runs. */
+    char problem[PROBLEM_SIZE]; /* Why the replica must not run; empty if it may. */
 };
 
 struct replica_plan {
     size_t count;
-    size_t hosted;   /* Broker groups that run. */
-    size_t overflow; /* Broker groups that are left out because of GROUPS_PER_NODE_MAX. */
+    size_t hosted;   /* The number of broker groups that the node runs. */
+    size_t overflow; /* The number of broker groups left out because of GROUPS_PER_NODE_MAX. */
     struct planned_replica replicas[REPLICAS_MAX];
 };
 
@@ -26,7 +26,7 @@ struct replica_plan {
 void replica_plan_make(const struct settings *settings, const struct topology *topology,
                        struct replica_plan *plan);
 
-/* NULL if there is none. */
+/* NULL if the plan has no replica of that group. */
 const struct planned_replica *replica_plan_find(const struct replica_plan *plan, struct slice name);
 
 /* Whether the node must stop its replica of the group and delete the data. */

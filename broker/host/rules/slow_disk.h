@@ -1,4 +1,5 @@
-/* Whether a replica's disk is what would keep its group slow. Pure. */
+/* Decides whether a replica's disk is so much slower than the others that it would slow its group
+ * down. Pure. */
 #ifndef BROKER_HOST_RULES_SLOW_DISK_H
 #define BROKER_HOST_RULES_SLOW_DISK_H
 

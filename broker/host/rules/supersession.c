@@ -1,6 +1,7 @@
 #include "broker/host/rules/supersession.h"
 
-/* The log lacks the change that removed its node, and goes on nevertheless. */
+/* Whether the replica's log has forked from the group's: it lacks the membership change that
+ * removed its node, yet has gone on. */
 static bool has_forked(const struct replica_standing *replica,
                        const struct topology_group *recorded)
 {
@@ -10,7 +11,8 @@ static bool has_forked(const struct replica_standing *replica,
         own.epoch != recorded->lineage.epoch) {
         return false;
     }
-    // A fork's own changes of membership have higher indexes.
+    // A fork that has changed its own membership may have the higher change index, so that case
+    // needs stronger evidence.
     return own.change < recorded->lineage.change
                ? led || replica->outlived
                : replica->outlived && replica->estranged && !replica->obeyed;
@@ -31,16 +33,20 @@ bool replica_is_superseded(const struct replica_standing *replica,
         return false;
     }
     if (!related) {
-        // A recovery from a replica that had not seen the id gives the group a new id.
+        // The ids may differ because of a recovery: one from a replica that had not seen the id
+        // gives the group a new id.
         bool recovered = replica->outdated && own.epoch < known.epoch;
-        // A younger lineage with its own changes may have replaced the recorded one.
+        // Keep data that has a younger id and its own membership changes: that group may have
+        // replaced the recorded one.
         return (replica->sole || !listed || recovered) && (own.change == 1 || own.id < known.id);
     }
     if (own.epoch < known.epoch) {
-        // Otherwise it may be a backup from which an operator is about to recover.
+        // An earlier epoch alone is not enough: the data may be a backup from which an operator is
+        // about to recover.
         return !listed || replica->outdated || replica->sole;
     }
-    // Release 0.3 recovered without an epoch. The hosts that it left behind never got the id.
+    // Release 0.3 recovered groups without starting an epoch. The replicas that it left behind are
+    // recognized by never having got the group's id.
     bool left_behind = replica->voter && !listed && own.id == 0 && known.id != 0;
     return (replica->sole || left_behind) && own.change < known.change;
 }

@@ -10,31 +10,36 @@
 
 struct group_host;
 
-/* Open when zeroed. */
+/* A zeroed gate is open. */
 struct apply_gate {
     enum {
         GATE_OPEN,
-        GATE_FETCHING,   /* What a CUT needs. */
-        GATE_PAGING,     /* The paged rows that the entry reads. */
-        GATE_CHECKPOINT, /* Until a checkpoint takes the changes. */
-        GATE_FAILED,     /* The fetch found the store damaged. */
+        GATE_FETCHING,   /* Reading from the store what a CUT needs. */
+        GATE_PAGING,     /* Loading the paged rows that the entry reads. */
+        GATE_CHECKPOINT, /* Waiting for a checkpoint to take the unwritten changes. */
+        GATE_FAILED,     /* A read has found the store corrupt. */
     } state;
-    uint64_t closed_ms; /* Counted in ticks, so that a pause of the process does not count. */
+    /* How long the gate has been closed. Counted in ticks, so that a pause of the process does not
+     * count. */
+    uint64_t closed_ms;
     struct ends_fetch *fetch;
-    struct paged_fetch *rows; /* Keeps them resident until the entry is admitted. */
+    /* Keeps the entry's paged rows in memory until the entry is admitted. */
+    struct paged_fetch *rows;
     uv_work_t work;
 };
 
-/* The replica's `ready` callback; context is the group_host. */
+/* The replica's `ready` callback: whether this entry may be applied now. `context` is the
+ * group_host. */
 bool apply_gate_admits(void *context, struct slice payload);
-/* Before the machine is closed. */
+/* Call before the state machine is closed. */
 void apply_gate_close(struct apply_gate *gate);
 void apply_gate_tick(struct group_host *host);
-/* Is it closed until a checkpoint begins, which one now could? */
+/* Whether apply is waiting for a checkpoint to begin, and none is under way. */
 bool apply_gate_awaits_checkpoint(const struct group_host *host);
-/* After the checkpointer's tick. */
+/* Resumes apply if it no longer has to wait for a checkpoint. Call after the checkpointer's
+ * tick. */
 void apply_gate_retry(struct group_host *host);
-/* Has the store kept the gate closed for so long that another member should lead? */
+/* Whether the store has held up apply for so long that another member should lead. */
 bool apply_gate_stalls(const struct group_host *host);
 
 #endif

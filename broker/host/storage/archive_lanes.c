@@ -7,7 +7,8 @@
 enum {
     WORKERS = ARCHIVE_LANE_READ + ARCHIVE_READERS,
     WARNING_PERIOD_MS = 60000,
-    /* Uploads are repeated, but nobody may ever repeat a read that failed. */
+    /* A failure stops being reported after this long. Uploads are retried, but a failed read may
+     * never be, so no success would clear it. */
     FAILURE_MEMORY_MS = 10 * 60 * 1000,
 };
 
@@ -17,15 +18,16 @@ struct worker {
     struct archive_lanes *lanes;
     enum archive_lane lane;
     uv_work_t work;
-    struct archive_job *job; /* NULL: idle. */
+    struct archive_job *job; /* NULL while the worker is idle. */
     enum status status;
 };
 
 struct lane {
     struct list waiting;
-    uint64_t failing_since_ms; /* Wall clock; 0: its last job succeeded. */
-    uint64_t failed_ms;        /* Monotonic: of the last failure. */
-    uint64_t first_failed_ms;  /* Monotonic: of the failure that set failing_since_ms. */
+    /* Wall-clock time since which this lane's jobs have failed; 0 if its last job succeeded. */
+    uint64_t failing_since_ms;
+    uint64_t failed_ms;       /* Monotonic time of the last failure. */
+    uint64_t first_failed_ms; /* Monotonic time of the failure that set failing_since_ms. */
 };
 
 struct archive_lanes {
@@ -37,7 +39,9 @@ struct archive_lanes {
     atomic_bool canceled;
     struct lane lanes[ARCHIVE_LANES];
     struct worker workers[WORKERS];
-    uint64_t warning_due_ms; /* Monotonic; 0: no failure has been logged since the last recovery. */
+    /* Monotonic time from which another failure is logged; 0 if none was since the archive last
+     * worked. */
+    uint64_t warning_due_ms;
     char error[OBJECT_ERROR_SIZE];
 };
 

@@ -1,5 +1,5 @@
-/* The lanes behind a group's archive port (broker/core/archive_jobs.h). A job has a thread to
- * itself while it runs. Loop thread only. */
+/* Runs a group's archive jobs (broker/core/archive_jobs.h). Each kind of job has its own queue, or
+ * "lane", and a job has a thread to itself while it runs. Loop thread only. */
 #ifndef BROKER_HOST_STORAGE_ARCHIVE_LANES_H
 #define BROKER_HOST_STORAGE_ARCHIVE_LANES_H
 
@@ -11,21 +11,22 @@
 
 struct archive_lanes;
 
-/* Borrows all, and touches the loop only for a job. *out is NULL if no archive is configured.
- * Errors: STATUS_INVALID_ARGUMENT  logged. */
+/* Borrows all arguments, and uses the loop only to run jobs. *out is NULL if no archive is
+ * configured. Errors: STATUS_INVALID_ARGUMENT, logged. */
 WARN_UNUSED enum status archive_lanes_open(uv_loop_t *loop, struct loop_seat *seat,
                                            const struct archive_settings *settings,
                                            const struct log *log, struct archive_lanes **out);
 /* Accepts NULL. */
 struct archive_ports archive_lanes_ports(struct archive_lanes *lanes);
-/* For what does not block, or once the loop has ended. */
+/* Gives direct access to the archive, for calls that do not block, or for any once the loop has
+ * ended. */
 struct archive *archive_lanes_archive(const struct archive_lanes *lanes);
 
 /* Cancels all jobs, which end while the loop runs. Accepts NULL. */
 void archive_lanes_stop(struct archive_lanes *lanes);
-/* Takes jobs again, once the loop has ended after a stop. Accepts NULL. */
+/* Accepts jobs again. Call once the loop has ended after a stop. Accepts NULL. */
 void archive_lanes_resume(struct archive_lanes *lanes);
-/* Once the loop has ended after a stop. Accepts NULL. */
+/* Call once the loop has ended after a stop. Accepts NULL. */
 void archive_lanes_free(struct archive_lanes *lanes);
 
 #endif

@@ -42,7 +42,7 @@ static void on_pending(struct listener *listener)
     };
     struct conn *conn;
     enum status status = conn_accept((uv_stream_t *)&listener->tcp, &options, &conn);
-    (void)status; // Nothing is open then.
+    (void)status; // A failed accept leaves nothing to clean up.
 }
 
 void closed_port_serve(struct closed_port *port, uv_loop_t *loop, struct host host)

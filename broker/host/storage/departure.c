@@ -18,7 +18,8 @@ static bool may_have_caused(const struct topology_operation *operation,
     if (operation->kind == KIND_DECOMMISSION) {
         return operation->subject == (int32_t)node;
     }
-    // A canceled addition retires its group.
+    // Adding a group counts too unless it was completed, because a canceled addition retires the
+    // group.
     bool takes = operation->kind != KIND_ADD_GROUP || operation->state != OPERATION_DONE;
     return operation->kind == KIND_REBALANCE || (takes && operation->subject == group->number);
 }
@@ -43,11 +44,13 @@ bool departure_makes_way(const struct topology *topology, int32_t group, uint64_
     return cleared;
 }
 
-/* The node cannot have left before the first operation that may have made it leave. */
+/* Estimates a departure that was not recorded: the node cannot have left the group before the first
+ * operation that may have made it leave. */
 static struct departure infer(const struct topology *topology, const struct topology_group *group,
                               uint64_t node)
 {
-    if (group->number == METADATA_NUMBER) { // It moves without operations, and has no messages.
+    // No time limit: this group moves without operations, and has no messages.
+    if (group->number == METADATA_NUMBER) {
         return (struct departure){.proof = DEPARTURE_INFERRED, .time_ms = UINT64_MAX};
     }
     bool complete = topology->operation_count > 0 && topology->operations[0].id == 1;
@@ -67,8 +70,9 @@ static struct departure infer(const struct topology *topology, const struct topo
     return (struct departure){.proof = DEPARTURE_UNKNOWN};
 }
 
-/* Its replicas log their start until they hear of that. It may even have served, if the record has
- * lost entries. */
+/* Whether the group was retired by canceling its addition. No time limit fits then: its replicas
+ * keep writing entries until they hear of it, and it may even have served, if the cluster record
+ * has lost entries. */
 static bool addition_was_canceled(const struct topology *topology,
                                   const struct topology_group *group)
 {
@@ -88,12 +92,14 @@ struct departure departure_of(const struct topology *topology, const struct topo
     if (node_set_has(&group->freed, node)) {
         return (struct departure){.proof = DEPARTURE_USED};
     }
-    // The record forgets an operation sooner than a departure.
+    // A departure with term and time 0 also marks a canceled addition, because the cluster record
+    // forgets an operation sooner than a departure.
     if ((recorded != NULL && recorded->term == 0 && recorded->time_ms == 0) ||
         addition_was_canceled(topology, group)) {
         return (struct departure){.proof = DEPARTURE_CANCELED};
     }
-    // The replicas of a retired group write until they hear of it, but take no messages.
+    // If this process saw the node leave, a retirement's time limit is not applied: a retired
+    // group's replicas write entries until they hear of it, but accept no messages.
     if (impending > 0 && (recorded == NULL || recorded->term == 0)) {
         return (struct departure){.proof = DEPARTURE_SEEN, .alone = impending == 1};
     }
@@ -106,14 +112,16 @@ struct departure departure_of(const struct topology *topology, const struct topo
 
 bool departure_covers(const struct departure *departure, const struct departed_log *log)
 {
-    // Its voters have what it has. A removed node that resyncs gets such a log at any time.
+    // A non-voter's log is always safe to delete, because the voters have all that it has. A
+    // removed node that resyncs can get such a log at any time.
     if (log->guest) {
         return true;
     }
     if (departure->proof == DEPARTURE_CANCELED) {
         return log->unused;
     }
-    // A replica that really moved has logged its successor as a voter.
+    // Keep a log that names no other voter: a replica that really moved has logged its successor as
+    // one.
     if (log->sole && !departure->alone) {
         return false;
     }

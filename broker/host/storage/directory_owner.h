@@ -1,34 +1,34 @@
-/* Whose data a group's directory holds, read without opening the replica. The vote names the node
- * and the epoch, and the twin file <group>/lineage repeats the id that the log gave the group.
- * Blocking; any thread. */
+/* Finds out whose data a group's directory holds, without opening the replica. The vote file names
+ * the node and the epoch. The file <group>/lineage, which is kept in two copies, repeats the
+ * group's id from the log. Blocking; any thread. */
 #ifndef BROKER_HOST_STORAGE_DIRECTORY_OWNER_H
 #define BROKER_HOST_STORAGE_DIRECTORY_OWNER_H
 
 #include "broker/core/config/settings.h"
 
-/* What cannot be read is 0. */
+/* The identity found in a group's directory. Members that cannot be read are 0. */
 struct directory_owner {
     uint64_t node;
     uint64_t term;
     uint64_t lineage_id;
-    bool other_name; /* Of the cluster or the group. */
+    bool other_name; /* The data belongs to a cluster or group of another name. */
     bool has_log;
 };
 
-/* Changes nothing. */
+/* Reads the identity without changing anything on disk. */
 struct directory_owner directory_owner_read(const struct settings *settings,
                                             const struct name *group);
 
-/* Errors: STATUS_IO, STATUS_DISK_FULL. */
+/* Writes the group's id to its directory. Errors: STATUS_IO, STATUS_DISK_FULL. */
 WARN_UNUSED enum status directory_owner_store_lineage(const char *group_directory, uint64_t id);
 
-/* Checks the groups of the configuration and of the topology, which may be NULL.
- * Errors (logged): STATUS_REFUSED  one of them is another node's. */
+/* Checks that the directories of the groups in the configuration and in the topology, which may be
+ * NULL, belong to this node. Errors (logged): STATUS_REFUSED if one is another node's. */
 WARN_UNUSED enum status directory_owner_check(const struct settings *settings,
                                               const struct topology *topology,
                                               const struct log *log);
 
-/* Has no configured group ever voted here? */
+/* Whether no configured group has ever stored a vote in this data directory. */
 bool directory_is_unused(const struct settings *settings);
 
 #endif

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-enum { ONE_ROUND_MS = 1 }; /* A timeout after which each member has been asked once. */
+enum { ONE_ROUND_MS = 1 }; /* A timeout so short that each member is asked only once. */
 
 static enum status read_vote(const struct group_data *data, struct term_vote_state *state)
 {
@@ -30,7 +30,7 @@ static enum status read_vote(const struct group_data *data, struct term_vote_sta
 static enum status try_fetch_store(struct group_data *data)
 {
     char path[GROUP_PATH_SIZE];
-    struct group_copy copy = {.reach = 1}; // Any member will do, leader or not.
+    struct group_copy copy = {.reach = 1}; // Any member may be the source, leader or not.
     group_data_list_configured(data, &copy);
     struct fetch_options options = group_data_copy_options(data, &copy);
     options.keep_log = true;
@@ -40,16 +40,19 @@ static enum status try_fetch_store(struct group_data *data)
     status = status == STATUS_OK ? group_data_run_copy(data, &options) : status;
     if (status == STATUS_STALE) {
         status = read_vote(data, &copy.state);
-        copy.state.caution_term = copy.state.term; // Its tail may have been torn.
+        // Vote cautiously: the log's tail may have been torn.
+        copy.state.caution_term = copy.state.term;
         return status == STATUS_OK ? group_data_copy(data, &copy) : status;
     }
-    group_data_path(data, "copy/log", path); // Part of an earlier resync must not replace the log.
+    // Remove any log from an unfinished resync: it must not replace ours.
+    group_data_path(data, "copy/log", path);
     status = status == STATUS_OK ? tree_remove(path) : status;
     status = status == STATUS_OK ? group_data_make_tree(data, "copy/complete") : status;
     return status == STATUS_OK ? group_data_take_copy(data) : status;
 }
 
-/* A store that refers to what the source has trimmed is of no use without it. */
+/* Called before the log's start moves forward to `position`, where the source's log begins.
+ * Quarantines the store if it refers to earlier entries, because it is of no use without them. */
 static enum status before_rebase(void *context, uint64_t position)
 {
     struct group_data *data = context;
@@ -68,7 +71,8 @@ static enum status try_fetch_base(struct group_data *data, enum fetch_rebase reb
     return group_data_run_copy(data, &options);
 }
 
-/* Between attempts it supplies its log: the member with the store may need that to start. */
+/* Keeps trying to fetch a store from another member. Between attempts this replica serves its log
+ * for repairs, because the member with the store may need those entries to start. */
 static enum status fetch_store_only(struct group_data *data, const struct replica_repair *repair)
 {
     enum { SUPPLY_MS = 1500, LOG_EVERY = 3 };
@@ -82,7 +86,8 @@ static enum status fetch_store_only(struct group_data *data, const struct replic
             return status;
         }
         if (attempts % LOG_EVERY == 0) {
-            // Without a leader, a member that has trimmed less never catches up with us.
+            // Try moving our log's start back to that of a member which has trimmed less, so that
+            // its store fits. Without a leader, that member would never catch up with our trim.
             if (status == STATUS_TIMED_OUT && try_fetch_base(data, REBASE_BACK) == STATUS_OK) {
                 return STATUS_OK;
             }
@@ -97,7 +102,8 @@ static enum status fetch_store_only(struct group_data *data, const struct replic
     }
 }
 
-/* Not by way of quarantine: two members that forgot their votes would wait for each other. */
+/* Resyncs while keeping the term and vote. A quarantine would discard them, and two members that
+ * have both forgotten their votes would wait for each other. */
 static enum status try_resync(struct group_data *data)
 {
     struct term_vote_state state;
@@ -113,7 +119,8 @@ static void on_repair_wait(void *context)
     group_data_tell_wait(context);
 }
 
-/* The operator's word counts once. */
+/* Whether an operator has accepted the loss of entries. Removes the "accept-loss" marker, so that
+ * it applies only once. */
 static bool loss_accepted(void *context)
 {
     const struct group_data *data = context;
@@ -142,7 +149,7 @@ enum status group_data_repair(struct group_data *data, const struct replica_host
                  : status == STATUS_LIMIT ? try_resync(data)
                                           : status;
     } while (status == STATUS_TIMED_OUT);
-    (void)loss_accepted(data); // It must not apply to a later fault.
+    (void)loss_accepted(data); // Clear an unused marker, so that it cannot apply to a later fault.
     if (status == STATUS_STALE) {
         return group_data_set_store_aside(data);
     }
@@ -155,7 +162,7 @@ enum status group_data_repair(struct group_data *data, const struct replica_host
 enum status group_data_replace(struct group_data *data)
 {
     if (data->others < 2) {
-        return STATUS_CORRUPT; // The others alone are no majority: nobody could lead.
+        return STATUS_CORRUPT; // The other voters alone are no majority, so none could lead.
     }
     log_error(data->log, "this replica's data is corrupt, resyncing",
               "the old files are quarantined in %s/damaged, which you may delete after the resync",
@@ -170,14 +177,15 @@ enum status group_data_replace(struct group_data *data)
     if (status != STATUS_OK) {
         return group_data_fail_on_disk(data, "cannot quarantine the corrupt data", status);
     }
-    // What term and vote were is not carried over: a blank member asks for more than it needs, and
-    // that is the careful side.
+    // The term and vote are deliberately not carried over. An uninitialized member is more cautious
+    // than it needs to be, which is the safe side.
     return group_data_prepare(data);
 }
 
 /* ---- The last resort ---- */
 
-/* Above the recorded one too, because the directory may be an old backup. */
+/* Chooses the epoch for unsafe-recover. It must exceed the topology's epoch as well as the
+ * directory's, because the directory may be an old backup. */
 static uint64_t next_epoch(const struct group_data *data)
 {
     uint64_t own = epoch_of(directory_owner_read(data->settings, &data->group->name).term);
@@ -202,11 +210,13 @@ enum status group_data_recover_alone(struct group_data *data)
         .segment_size = SEGMENT_SIZE,
         .term_min = epoch_first_term(next_epoch(data)),
     };
-    // What was copied for the group as it was is no beginning of a copy of what it becomes.
+    // Remove any unfinished resync: it is from before the recovery, and must not be resumed after
+    // it.
     char copy[GROUP_PATH_SIZE];
     group_data_path(data, "copy", copy);
     enum status status = tree_remove(copy);
-    // The new epoch with the old members would fence those, and leave no majority.
+    // This marker makes the next start finish the recovery after a crash. A replica with the new
+    // epoch but the old members would shut those out, and have no majority.
     status = status == STATUS_OK ? group_data_make_tree(data, "recovering") : status;
     if (status == STATUS_OK) {
         status = directory_posix_open(path, &options.directory);

@@ -8,7 +8,8 @@
 
 #include <stdio.h>
 
-/* No group can have this name, because of the dot. */
+/* A directory is renamed to this before it is deleted. No group can have this name, because of the
+ * dot. */
 #define TRASH "raftmq.deleted"
 
 static const char *path_of(const struct settings *settings, const char *name,
@@ -89,7 +90,8 @@ static bool may_hold_messages(struct slice command)
     return status != STATUS_NOT_FOUND;
 }
 
-/* False if it cannot be read. */
+/* Whether the former replica's log is safe to delete, given when the node left the group. False if
+ * the log cannot be read. */
 static bool log_is_spare(const struct settings *settings, const struct name *group,
                          const struct departure *departure)
 {
@@ -119,10 +121,12 @@ bool group_directory_is_spare(const struct settings *settings, const struct topo
                               const struct departure *departure)
 {
     struct directory_owner owner = directory_owner_read(settings, &group->name);
-    // A replica may stop before it has stored its id. An epoch is a time, and tells as much.
+    // A replica may stop before it has stored the group's id. A matching epoch other than 0
+    // identifies the group as well, because an epoch is a timestamp.
     bool related = group->lineage.id == 0 || owner.lineage_id == group->lineage.id ||
                    (owner.lineage_id == 0 && group->lineage.epoch != 0);
-    // Otherwise only a log that never made it a voter is spare.
+    // If the data may be another group's, delete only a log that does not name this node as a
+    // voter.
     static const struct departure unknown = {.proof = DEPARTURE_UNKNOWN};
     departure = related ? departure : &unknown;
     return !owner.has_log ||

@@ -18,15 +18,16 @@ WARN_UNUSED enum status group_remove_directory(const struct settings *settings,
 
 #define QUARANTINE "raftmq.quarantine"
 
-/* Move the group's directory to QUARANTINE/<group>.<number>, which only an operator deletes.
+/* Moves the group's directory to QUARANTINE/<group>.<number>, which only an operator deletes.
  * Errors: STATUS_IO, STATUS_DISK_FULL. */
 WARN_UNUSED enum status group_quarantine(const struct settings *settings, const struct name *group,
                                          const struct log *log);
-/* Whether data of this group is there; of any group, if it is NULL. */
+/* Whether QUARANTINE holds data of this group, or of any group if `group` is NULL. */
 bool group_is_quarantined(const struct settings *settings, const struct name *group);
 
-/* Is the directory empty, or this node's replica of the recorded lineage and epoch, with a log
- * that its departure covers? Opens the log: the replica must not run. */
+/* Whether a former replica's directory is safe to delete. It must have no log, or be this node's
+ * replica with the recorded group id and epoch, and have a log that departure_covers() accepts.
+ * Opens the log, so the replica must not be running. */
 bool group_directory_is_spare(const struct settings *settings, const struct topology_group *group,
                               const struct departure *departure);
 

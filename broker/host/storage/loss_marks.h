@@ -1,17 +1,18 @@
-/* Empty directories in the data directory that remember a loss across restarts. Blocking; any
- * thread. Errors are logged. */
+/* Markers that remember a loss of data across restarts. Each is an empty directory in the data
+ * directory. Blocking; any thread. Errors are logged. */
 #ifndef BROKER_HOST_STORAGE_LOSS_MARKS_H
 #define BROKER_HOST_STORAGE_LOSS_MARKS_H
 
 #include "broker/core/config/settings.h"
 
-/* The metadata group's log gave up entries, and the record has yet to hear of it. */
+/* The metadata group's log has given up entries, and the cluster record has not been told yet. */
 #define MARK_LOST_ENTRIES "raftmq.lost-entries"
-/* A broker group of this node began again without its data. An operator removes it. */
+/* A broker group of this node began again without its data. Only an operator removes this
+ * marker. */
 #define MARK_REFOUNDED "raftmq.refounded"
 
 bool loss_mark_exists(const struct settings *settings, const char *mark);
-/* True once it is durable. */
+/* Creates the marker. Returns true once it is durable. */
 bool loss_mark_set(const struct settings *settings, const char *mark, const struct log *log);
 void loss_mark_clear(const struct settings *settings, const char *mark, const struct log *log);
 

@@ -9,7 +9,7 @@ static void put_host(struct json_writer *json, const char *name, struct host hos
     json_member_text(json, name, slice_text(host_text(host, text)));
 }
 
-/* With the names that the status of an open replica has. */
+/* Writes one member, with the same JSON names as in an open replica's status. */
 static void put_member(struct json_writer *json, const struct group_data *data,
                        const struct admit_contact *contact)
 {

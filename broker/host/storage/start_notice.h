@@ -1,5 +1,5 @@
-/* While a replica with an empty disk waits for the other members, its client port tells whom it
- * cannot reach, and why. Loop thread only.
+/* While a replica with an empty disk waits for the other members, its client port reports which of
+ * them it cannot reach, and why. Loop thread only.
  *
  * The port stays closed during a resync: a load balancer that only checks for an open port would
  * send clients there for hours, while the other replicas could serve them. */
@@ -18,12 +18,13 @@ struct start_notice {
     struct buf body;
 };
 
-/* For replica_admit_options.on_waiting; the context is the notice. */
+/* The callback for replica_admit_options.on_waiting. `context` is the start_notice. */
 void start_notice_update(void *context, const struct admit_contact *contacts, size_t count);
 
 void start_notice_close(struct start_notice *notice);
 
-/* "raftPorts", of the node's configured groups: a firewall that blocks one probably blocks all. */
+/* Writes "raftPorts", the Raft ports of all the node's configured groups, since a firewall that
+ * blocks one probably blocks all. */
 void start_notice_put_ports(struct json_writer *json, const struct settings *settings);
 
 #endif

@@ -3,15 +3,18 @@
 
 enum {
     STEP_SIZE = LIMITS_PICK(2048, 8) * 1024,
-    DEFAULT_RATE = 1, /* MB/s */
-    /* After a pass the scrub rests this many times as long as the pass took, within the bounds. */
+    DEFAULT_RATE = 1, /* In MB/s. */
+    /* After a pass, the scrub pauses this many times as long as the pass took, within REST_MIN_MS
+     * and REST_MAX_MS. */
     REST_FACTOR = 100,
     REST_MIN_MS = 10 * 1000,
-    /* Even a pass over an empty store opens a database, so a node begins about one a second. */
+    /* The minimum pause grows with the node's groups, so that the node begins about one pass a
+     * second. Even a pass over an empty store opens a database. */
     REST_PER_GROUP_MS = 1000,
     REST_MAX_MS = 24 * 3600 * 1000,
     SAVE_PERIOD_MS = 10 * 1000,
-    /* The file: CRC-32C of the rest, the log's next index, the store's next key. */
+    /* Offsets in the progress file, which has a CRC-32C of the rest, the log's next index, and the
+     * store's next key. */
     AT_INDEX = 4,
     AT_KEY = 12,
 };

@@ -1,6 +1,6 @@
-/* Verifies the store from disk, a step at a time in the thread pool, and saves how far this scrub
- * and the log's have come in <group>/scrub, so that both resume after a restart. Corruption shows
- * in kv_damaged(). Loop thread only. */
+/* The scrub verifies the store from disk, a step at a time in the thread pool. Its progress and
+ * that of the log's scrub are saved in <group>/scrub, so that both resume after a restart.
+ * Corruption shows in kv_damaged(). Loop thread only. */
 #ifndef BROKER_HOST_STORAGE_STORE_SCRUB_H
 #define BROKER_HOST_STORAGE_STORE_SCRUB_H
 
@@ -11,7 +11,7 @@
 struct group_host;
 
 struct store_scrub {
-    uint64_t passes; /* Since the group was opened. */
+    uint64_t passes; /* Complete passes over the store since the group was opened. */
     uint64_t bytes;
     uint64_t log_index; /* Where the log's scrub resumes; 0: at the beginning. */
 
