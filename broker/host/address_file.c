@@ -1,6 +1,7 @@
 #include "broker/host/address_file.h"
 
 #include "common/base/file.h"
+#include "common/base/scoped.h"
 
 #include <stdio.h>
 
@@ -12,17 +13,23 @@ static const char *path_of(const struct settings *settings, char path[PATH_SIZE]
     return path;
 }
 
+static enum status read_book(const char *path, struct address_book *book)
+{
+    SCOPED(buf_close) struct buf text = {0};
+    enum status status = file_read(path, ADDRESS_BOOK_TEXT_MAX, &text);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return address_book_decode(buf_slice(&text), book);
+}
+
 enum status address_file_open(const struct settings *settings, const struct topology *stored,
                               const struct log *log, struct address_book *book)
 {
     char path[PATH_SIZE];
-    struct buf text = {0};
-    enum status status = stored == NULL
-                             ? STATUS_NOT_FOUND
-                             : file_read(path_of(settings, path), ADDRESS_BOOK_TEXT_MAX, &text);
     memset(book, 0, sizeof *book);
-    status = status == STATUS_OK ? address_book_decode(buf_slice(&text), book) : status;
-    buf_close(&text);
+    enum status status =
+        stored == NULL ? STATUS_NOT_FOUND : read_book(path_of(settings, path), book);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         log_warn(log, "cannot read the last addresses", "file=%s: %s; writing it again", path,
                  status_text(status));

@@ -8,6 +8,7 @@
 #include "common/base/config.h"
 #include "common/base/config_syntax.h"
 #include "common/base/config_value.h"
+#include "common/base/scoped.h"
 #include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/extension.h"
 
@@ -33,59 +34,55 @@ static enum status reject_key(const struct broker *broker, struct request *reque
 static enum status take_value(const struct broker *broker, struct request *request,
                               enum live_key key, struct slice escaped, struct live_value *value)
 {
-    struct buf text = {0};
-    struct buf doubt = {0};
-    enum status status = STATUS_OK;
+    SCOPED(buf_close) struct buf text = {0};
+    SCOPED(buf_close) struct buf doubt = {0};
     *value = (struct live_value){0};
     if (escaped.size > 0 && !(config_unescape(escaped, &text) &&
                               live_value_parse(broker->settings, key, buf_slice(&text), value))) {
         buf_clear(&text);
         live_value_describe(broker->settings, key, &text);
-        status = request_fail(request, STATUS_INVALID_ARGUMENT, "bad value for %s; allowed: %s",
-                              live_key_name(key), buf_text(&text));
-    } else if (config_value_doubt(live_key_declaration(broker->settings, key), buf_slice(&text),
-                                  &doubt)) {
-        status = request_fail(request, STATUS_INVALID_ARGUMENT, "bad value for %s: %s",
-                              live_key_name(key), buf_text(&doubt));
-    } else if (live_key_level(key) > FEATURE_LEVEL_3 &&
-               machine_feature_level(broker->machine) < live_key_level(key)) {
-        status = request_fail(request, STATUS_NO_PERMISSION,
-                              "%s needs feature level %u: upgrade all nodes", live_key_name(key),
-                              live_key_level(key));
-    } else if (key == LIVE_LOCAL_RESERVED_MS && value->number != 0 &&
-               !broker->settings->archive.enabled) {
-        status = request_fail(request, STATUS_INVALID_ARGUMENT,
-                              "%s needs an archive: set archiveUrl", live_key_name(key));
+        return request_fail(request, STATUS_INVALID_ARGUMENT, "bad value for %s; allowed: %s",
+                            live_key_name(key), buf_text(&text));
     }
-    buf_close(&doubt);
-    buf_close(&text);
-    return status;
+    if (config_value_doubt(live_key_declaration(broker->settings, key), buf_slice(&text), &doubt)) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT, "bad value for %s: %s",
+                            live_key_name(key), buf_text(&doubt));
+    }
+    if (live_key_level(key) > FEATURE_LEVEL_3 &&
+        machine_feature_level(broker->machine) < live_key_level(key)) {
+        return request_fail(request, STATUS_NO_PERMISSION,
+                            "%s needs feature level %u: upgrade all nodes", live_key_name(key),
+                            live_key_level(key));
+    }
+    if (key == LIVE_LOCAL_RESERVED_MS && value->number != 0 && !broker->settings->archive.enabled) {
+        return request_fail(request, STATUS_INVALID_ARGUMENT, "%s needs an archive: set archiveUrl",
+                            live_key_name(key));
+    }
+    return STATUS_OK;
 }
 
 static enum status take_lines(const struct broker *broker, struct request *request,
                               struct live_change *change)
 {
-    struct config_reader reader = {.rest = request->command->body};
+    SCOPED(config_reader_close) struct config_reader reader = {.rest = request->command->body};
+    SCOPED(buf_close) struct buf plain = {0};
     struct config_line line;
-    struct buf plain = {0};
-    enum status status = STATUS_OK;
     bool any = false;
-    while (status == STATUS_OK && config_reader_next(&reader, &line)) {
+    while (config_reader_next(&reader, &line)) {
         buf_clear(&plain);
         struct slice name = config_unescape(line.key, &plain) ? buf_slice(&plain) : line.key;
         enum live_key key = live_key_find(name);
         if (key == LIVE_KEYS) {
-            status = reject_key(broker, request, name);
-        } else {
-            any = change->named[key] = true;
-            status = take_value(broker, request, key, line.value, &change->values[key]);
+            return reject_key(broker, request, name);
+        }
+        any = change->named[key] = true;
+        enum status status = take_value(broker, request, key, line.value, &change->values[key]);
+        if (status != STATUS_OK) {
+            return status;
         }
     }
-    buf_close(&plain);
-    config_reader_close(&reader);
-    return status == STATUS_OK && !any
-               ? request_fail(request, STATUS_INVALID_ARGUMENT, "the request names no setting")
-               : status;
+    return any ? STATUS_OK
+               : request_fail(request, STATUS_INVALID_ARGUMENT, "the request names no setting");
 }
 
 /* The timestamp of the setting's stored value in this scope, or 0 if it has none. */

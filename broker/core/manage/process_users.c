@@ -13,6 +13,7 @@
 #include "broker/machine/items/items.h"
 #include "broker/machine/items/users.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/scoped.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/codes.h"
@@ -263,21 +264,21 @@ static enum status propose(struct broker *broker, const struct waiter *waiter, c
 {
     struct edit *edit = waiter->context;
     const struct stored_user *stored = machine_user_find(broker->machine, edit->name);
-    struct buf record = {0};
+    SCOPED(buf_close) struct buf record = {0};
     struct buf *entry = NULL;
     *error = encode_edited(broker, edit, &record);
-    enum status status =
-        *error != NULL
-            ? STATUS_INVALID_ARGUMENT
-            : proposer_begin(&broker->proposer, 64 + edit->name.size + record.size, &entry);
-    if (status == STATUS_OK) {
-        entry_put_user(entry, &(struct operation_user_put){edit->name,
-                                                           stored == NULL ? 0 : stored->revision,
-                                                           buf_slice(&record)});
-        proposer_add(&broker->proposer, waiter);
+    if (*error != NULL) {
+        return STATUS_INVALID_ARGUMENT;
     }
-    buf_close(&record);
-    return status == STATUS_OK ? STATUS_PENDING : status;
+    enum status status =
+        proposer_begin(&broker->proposer, 64 + edit->name.size + record.size, &entry);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    uint64_t revision = stored == NULL ? 0 : stored->revision;
+    entry_put_user(entry, &(struct operation_user_put){edit->name, revision, buf_slice(&record)});
+    proposer_add(&broker->proposer, waiter);
+    return STATUS_PENDING;
 }
 
 /* Responds to a change of a user, or proposes it again if its compare-and-set has failed. That
@@ -323,7 +324,10 @@ enum status process_change_user(struct broker *broker, struct request *request)
     struct slice name = {0};
     const char *error = NULL;
     enum status status = check_available(broker, request);
-    status = status == STATUS_OK ? read_name(request, &name) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = read_name(request, &name);
     if (status != STATUS_OK) {
         return status;
     }
@@ -410,7 +414,10 @@ enum status process_read_users(struct broker *broker, struct request *request)
                request->command->code == REQUEST_AUTH_GET_ACL;
     struct slice name = {0};
     enum status status = check_available(broker, request);
-    status = status == STATUS_OK && one ? read_name(request, &name) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = one ? read_name(request, &name) : STATUS_OK;
     if (status != STATUS_OK) {
         return status;
     }

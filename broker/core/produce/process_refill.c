@@ -53,8 +53,11 @@ static enum status begin(struct broker *broker, struct request *request, struct 
                             "only a topic that is neither readable nor writable can be refilled");
     }
     enum status status = broker_accepts_writes(broker);
+    if (status != STATUS_OK) {
+        return status;
+    }
     size_t size = REFILL_PREFIX_SIZE + name.size + request->command->body.size;
-    return status == STATUS_OK ? proposer_begin(&broker->proposer, size, entry) : status;
+    return proposer_begin(&broker->proposer, size, entry);
 }
 
 enum status process_refill(struct broker *broker, struct request *request)

@@ -102,18 +102,21 @@ static enum status read_change(struct request *request, struct change *change)
     struct slice rest = {0};
     struct slice item;
     enum status status = read_subject(request, &change->scope, &change->name);
+    if (status != STATUS_OK) {
+        return status;
+    }
     command_find(request->command, "limits", &rest);
     // "*" removes every limit of the scope, even those not set here, because another broker group
     // may have them.
-    for (enum quota_limit limit = 0; status == STATUS_OK && limit < QUOTA_LIMITS; limit++) {
+    for (enum quota_limit limit = 0; limit < QUOTA_LIMITS; limit++) {
         int64_t min;
         int64_t max;
         change->named[limit] =
             slice_equals_text(rest, "*") && quota_limit_range(change->scope, limit, &min, &max);
         change->values[limit] = QUOTA_UNSET;
     }
-    if (status != STATUS_OK || slice_equals_text(rest, "*")) {
-        return status;
+    if (slice_equals_text(rest, "*")) {
+        return STATUS_OK;
     }
     bool any = false;
     while (status == STATUS_OK && config_next_item(&rest, ',', &item)) {
@@ -289,14 +292,18 @@ enum status process_set_quota(struct broker *broker, struct request *request)
     struct change change = {0};
     struct buf *entry;
     enum status status = read_change(request, &change);
-    status = status == STATUS_OK ? check_change(broker, request, &change) : status;
-    if (status == STATUS_OK && sets_any(&change) && command_is_rehearsal(request->command)) {
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = check_change(broker, request, &change);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (sets_any(&change) && command_is_rehearsal(request->command)) {
         put_plan(broker, &change, &request->body);
     }
-    if (status == STATUS_OK) { // All limits go into one entry, so that either all change or none.
-        status =
-            proposer_begin(&broker->proposer, (size_t)QUOTA_LIMITS * OPERATION_SIZE_MAX, &entry);
-    }
+    // All limits go into one entry, so that either all change or none.
+    status = proposer_begin(&broker->proposer, (size_t)QUOTA_LIMITS * OPERATION_SIZE_MAX, &entry);
     if (status != STATUS_OK) {
         return status;
     }

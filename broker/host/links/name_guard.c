@@ -1,6 +1,7 @@
 #include "broker/host/links/name_guard.h"
 
 #include "common/base/config.h"
+#include "common/base/scoped.h"
 #include "common/base/states.h"
 #include "common/remoting/body_route.h"
 #include "common/remoting/codes.h"
@@ -212,7 +213,7 @@ static void report_holder(struct name_check *check)
 
 static void take_listing(struct name_check *check, const struct command *response)
 {
-    struct body body = {0};
+    SCOPED(body_close) struct body body = {0};
     struct cluster_info info;
     if (response->code != RESPONSE_SUCCESS ||
         cluster_info_decode(response->body, &body, &info) != STATUS_OK) {
@@ -221,7 +222,6 @@ static void take_listing(struct name_check *check, const struct command *respons
                      "code=%d remark=%.*s; not registering there until it does", response->code,
                      SLICE_ARGS(response->remark));
         }
-        body_close(&body);
         return;
     }
     const struct broker_data *listed = NULL;
@@ -233,7 +233,6 @@ static void take_listing(struct name_check *check, const struct command *respons
     check->guard->rounds++;
     judge(check, listed);
     report_holder(check);
-    body_close(&body);
 }
 
 static void on_listing(void *context, enum status status, const struct command *response)

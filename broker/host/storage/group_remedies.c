@@ -19,17 +19,34 @@ static enum status read_vote(const struct group_data *data, struct term_vote_sta
                                             name_slice(&data->group->name));
     group_data_path(data, "log", path);
     enum status status = directory_posix_open(path, &directory);
-    if (status == STATUS_OK) {
-        status = term_vote_open(&vote, &directory, group, data->settings->node_id, state);
-        term_vote_close(&vote);
-        directory_posix_close(&directory);
+    if (status != STATUS_OK) {
+        return status;
     }
+    status = term_vote_open(&vote, &directory, group, data->settings->node_id, state);
+    term_vote_close(&vote);
+    directory_posix_close(&directory);
     return status;
+}
+
+/* Replaces the store by the one that was fetched into "copy", and keeps the log. */
+static enum status take_fetched_store(const struct group_data *data)
+{
+    char path[GROUP_PATH_SIZE];
+    // Remove any log from an unfinished resync: it must not replace ours.
+    group_data_path(data, "copy/log", path);
+    enum status status = tree_remove(path);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = group_data_make_tree(data, "copy/complete");
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return group_data_take_copy(data);
 }
 
 static enum status try_fetch_store(struct group_data *data)
 {
-    char path[GROUP_PATH_SIZE];
     struct group_copy copy = {.reach = 1}; // Any member may be the source, leader or not.
     group_data_list_configured(data, &copy);
     struct fetch_options options = group_data_copy_options(data, &copy);
@@ -37,18 +54,24 @@ static enum status try_fetch_store(struct group_data *data)
     options.behind = &copy.reach;
     options.timeout_ms = ONE_ROUND_MS;
     enum status status = group_data_make_tree(data, "copy");
-    status = status == STATUS_OK ? group_data_run_copy(data, &options) : status;
-    if (status == STATUS_STALE) {
-        status = read_vote(data, &copy.state);
-        // Vote cautiously: the log's tail may have been torn.
-        copy.state.caution_term = copy.state.term;
-        return status == STATUS_OK ? group_data_copy(data, &copy) : status;
+    if (status != STATUS_OK) {
+        return status;
     }
-    // Remove any log from an unfinished resync: it must not replace ours.
-    group_data_path(data, "copy/log", path);
-    status = status == STATUS_OK ? tree_remove(path) : status;
-    status = status == STATUS_OK ? group_data_make_tree(data, "copy/complete") : status;
-    return status == STATUS_OK ? group_data_take_copy(data) : status;
+    status = group_data_run_copy(data, &options);
+    if (status == STATUS_OK) {
+        return take_fetched_store(data);
+    }
+    if (status != STATUS_STALE) {
+        return status;
+    }
+    // The source has trimmed entries that our log lacks, so only a full resync helps.
+    status = read_vote(data, &copy.state);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    // Vote cautiously: the log's tail may have been torn.
+    copy.state.caution_term = copy.state.term;
+    return group_data_copy(data, &copy);
 }
 
 /* Called before the log's start moves forward to `position`, where the source's log begins.
@@ -110,8 +133,10 @@ static enum status try_resync(struct group_data *data)
     enum status status = read_vote(data, &state);
     log_error(data->log, "the log lacks entries that the group has trimmed, resyncing",
               "directory=%s; this needs a leader", data->directory);
-    status = status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
-    return status == STATUS_OK ? group_data_resync_with_vote(data, &state, LEADER_WAIT_MS) : status;
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
+    }
+    return group_data_resync_with_vote(data, &state, LEADER_WAIT_MS);
 }
 
 static void on_repair_wait(void *context)
@@ -159,6 +184,19 @@ enum status group_data_repair(struct group_data *data, const struct replica_host
     return status == STATUS_CORRUPT ? group_data_replace(data) : status;
 }
 
+static enum status quarantine_store_and_log(const struct group_data *data)
+{
+    enum status status = group_data_make_tree(data, "damaged");
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = group_data_replace_tree(data, "store", "damaged/store");
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return group_data_replace_tree(data, "log", "damaged/log");
+}
+
 enum status group_data_replace(struct group_data *data)
 {
     if (data->others < 2) {
@@ -167,13 +205,7 @@ enum status group_data_replace(struct group_data *data)
     log_error(data->log, "this replica's data is corrupt, resyncing",
               "the old files are quarantined in %s/damaged, which you may delete after the resync",
               data->directory);
-    enum status status = group_data_make_tree(data, "damaged");
-    if (status == STATUS_OK) {
-        status = group_data_replace_tree(data, "store", "damaged/store");
-    }
-    if (status == STATUS_OK) {
-        status = group_data_replace_tree(data, "log", "damaged/log");
-    }
+    enum status status = quarantine_store_and_log(data);
     if (status != STATUS_OK) {
         return group_data_fail_on_disk(data, "cannot quarantine the corrupt data", status);
     }
@@ -193,12 +225,12 @@ static uint64_t next_epoch(const struct group_data *data)
     return epoch_of_recovery(own > recorded ? own : recorded, clock_wall_ms(clock_system()));
 }
 
-enum status group_data_recover_alone(struct group_data *data)
+/* Rewrites the log so that this replica is the only member, in a new epoch. On failure, *error may
+ * get a text, which the caller frees. */
+static enum status become_only_member(const struct group_data *data, char **error)
 {
     char path[GROUP_PATH_SIZE];
     char address[REPLICA_ADDRESS_SIZE];
-    char *error = NULL;
-    group_data_path(data, "log", path);
     replica_address_format(group_settings_member(data->group, data->settings->node_id)->raft_host,
                            address);
     struct replica_recover_options options = {
@@ -210,21 +242,33 @@ enum status group_data_recover_alone(struct group_data *data)
         .segment_size = SEGMENT_SIZE,
         .term_min = epoch_first_term(next_epoch(data)),
     };
-    // Remove any unfinished resync: it is from before the recovery, and must not be resumed after
-    // it.
-    char copy[GROUP_PATH_SIZE];
-    group_data_path(data, "copy", copy);
-    enum status status = tree_remove(copy);
+    // An unfinished resync is from before the recovery, and must not be resumed after it.
+    group_data_path(data, "copy", path);
+    enum status status = tree_remove(path);
+    if (status != STATUS_OK) {
+        return status;
+    }
     // This marker makes the next start finish the recovery after a crash. A replica with the new
     // epoch but the old members would shut those out, and have no majority.
-    status = status == STATUS_OK ? group_data_make_tree(data, "recovering") : status;
-    if (status == STATUS_OK) {
-        status = directory_posix_open(path, &options.directory);
+    status = group_data_make_tree(data, "recovering");
+    if (status != STATUS_OK) {
+        return status;
     }
-    if (status == STATUS_OK) {
-        status = replica_recover_alone(&options, &error);
-        directory_posix_close(&options.directory);
+    group_data_path(data, "log", path);
+    status = directory_posix_open(path, &options.directory);
+    if (status != STATUS_OK) {
+        return status;
     }
+    status = replica_recover_alone(&options, error);
+    directory_posix_close(&options.directory);
+    return status;
+}
+
+enum status group_data_recover_alone(struct group_data *data)
+{
+    char path[GROUP_PATH_SIZE];
+    char *error = NULL;
+    enum status status = become_only_member(data, &error);
     if (status != STATUS_OK) {
         log_error(data->log, "cannot become the only member", "%s",
                   error != NULL ? error : status_text(status));

@@ -40,7 +40,10 @@ enum status group_remove_directory(const struct settings *settings, const struct
         return status;
     }
     status = tree_rename(path_of(settings, group->text, path), trash);
-    return status == STATUS_OK ? tree_remove(trash) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return tree_remove(trash);
 }
 
 static const char *quarantine_path(const struct settings *settings, const struct name *group,
@@ -61,7 +64,9 @@ enum status group_quarantine(const struct settings *settings, const struct name 
     while (tree_exists(quarantine_path(settings, group, number, to))) {
         number++;
     }
-    status = status == STATUS_OK ? tree_rename(path_of(settings, group->text, from), to) : status;
+    if (status == STATUS_OK) {
+        status = tree_rename(path_of(settings, group->text, from), to);
+    }
     log_error(log,
               status == STATUS_OK ? "quarantined data of another lineage"
                                   : "cannot quarantine data of another lineage",
