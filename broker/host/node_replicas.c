@@ -7,6 +7,7 @@
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/base/descriptors.h"
+#include "common/base/min_max.h"
 #include "common/base/states.h"
 #include "common/net/listener.h"
 
@@ -221,7 +222,7 @@ static void set_problem(const struct node_replicas *replicas, struct slot *slot,
 static void retry_later(struct slot *slot, uint64_t now)
 {
     slot->backoff_ms = slot->backoff_ms == 0 ? BACKOFF_MIN_MS : 2 * slot->backoff_ms;
-    slot->backoff_ms = slot->backoff_ms < BACKOFF_MAX_MS ? slot->backoff_ms : BACKOFF_MAX_MS;
+    slot->backoff_ms = u64_min(slot->backoff_ms, BACKOFF_MAX_MS);
     slot->retry_ms = now + slot->backoff_ms;
 }
 

@@ -9,6 +9,7 @@
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/consumers/readers.h"
 #include "broker/machine/runs/queue_history.h"
+#include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
@@ -41,7 +42,7 @@ static int64_t next_unread(const struct broker *broker, struct slice group,
     int64_t offset = 0;
     machine_offset_find(broker->machine, group, name_slice(&queue->topic->name), queue->id,
                         &offset);
-    return offset > queue->offset_first ? offset : queue->offset_first;
+    return i64_max(offset, queue->offset_first);
 }
 
 /* --- A consumer group --------------------------------------------------------------------- */

@@ -13,6 +13,7 @@
 #include "broker/machine/items/items.h"
 #include "broker/machine/items/users.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/min_max.h"
 #include "common/base/scoped.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/cluster/rehearsal.h"
@@ -232,8 +233,7 @@ static const char *encode_edited(const struct broker *broker, struct edit *edit,
     json_t *stamps = user_stamps_take(edit->record, item == NULL ? 0 : item->stamp);
     const char *error = apply_edit(edit->command, edit);
     if (error == NULL && edit->record != NULL) {
-        uint64_t stamp = user_stamps_latest(stamps) + 1;
-        stamp = stamp > broker_now_ms(broker) ? stamp : broker_now_ms(broker);
+        uint64_t stamp = u64_max(user_stamps_latest(stamps) + 1, broker_now_ms(broker));
         if (item == NULL || !item->present || edit->command->code == REQUEST_AUTH_CREATE_USER) {
             user_stamp_raise(stamps, PART_BIRTH, NULL, stamp);
         }

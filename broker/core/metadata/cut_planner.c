@@ -127,7 +127,7 @@ static struct cut_plan plan_for_space(const struct machine *machine, bool reloca
 struct cut_plan cut_planner_plan(const struct machine *machine, enum cut_reason reason,
                                  uint64_t wanted, uint64_t last)
 {
-    wanted = wanted < last ? wanted : last;
+    wanted = u64_min(wanted, last);
     if (wanted <= first_segment(machine)) {
         return (struct cut_plan){0};
     }

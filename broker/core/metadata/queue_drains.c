@@ -4,6 +4,7 @@
 #include "broker/core/metadata/metadata_service.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/machine/metadata/remains.h"
+#include "common/base/min_max.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -178,8 +179,7 @@ static bool scan(struct broker *broker, struct drain *drain, const struct topic 
     if (needed > readable || (needed < readable && untracked_consumers(broker, topic) != NULL)) {
         needed = readable;
     }
-    route(broker, drain, topic,
-          needed > topic->read_queue_count ? needed : topic->read_queue_count);
+    route(broker, drain, topic, i32_max(needed, topic->read_queue_count));
     drain->scan_ms = clock_monotonic_ms(broker->ports->clock) + SCAN_PERIOD_MS;
     return true;
 }

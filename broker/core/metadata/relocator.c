@@ -3,6 +3,7 @@
 #include "broker/core/read/reader.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/segments/relocation.h"
+#include "common/base/min_max.h"
 
 #include <stdlib.h>
 
@@ -36,7 +37,7 @@ bool relocator_plan(struct broker *broker, struct relocator *relocator, struct c
             break;
         }
     }
-    relocator->plan = (struct cut_plan){plan.end, at, plan.pins_end < at ? plan.pins_end : at};
+    relocator->plan = (struct cut_plan){plan.end, at, u64_min(plan.pins_end, at)};
     return at > first || plan.holds_end <= first;
 }
 

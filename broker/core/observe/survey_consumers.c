@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/observe/survey.h"
 #include "broker/core/stats/delivered.h"
+#include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
 
@@ -29,8 +30,7 @@ struct members {
 
 static uint64_t active_ms(const struct membership *member)
 {
-    uint64_t consumed_ms = member->channel->consumed_ms;
-    return consumed_ms > member->seen_ms ? consumed_ms : member->seen_ms;
+    return u64_max(member->channel->consumed_ms, member->seen_ms);
 }
 
 static bool is_settled(const struct survey *survey, const struct membership *member)

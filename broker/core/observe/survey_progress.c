@@ -4,6 +4,7 @@
 #include "broker/core/observe/progress_watch.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/pops.h"
+#include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
 
@@ -95,7 +96,7 @@ static void survey_still(const struct view *view, bool held)
     for (int32_t id = 0; id < view->pair->queue_count; id++) {
         const struct queue_watch *watch = &view->pair->queues[id];
         const struct queue *queue = &view->topic->queues[id];
-        int64_t offset = watch->offset > queue->offset_first ? watch->offset : queue->offset_first;
+        int64_t offset = i64_max(watch->offset, queue->offset_first);
         if (!has_lasted(view, watch->still_ms) || offset >= queue->offset_next ||
             is_held(view, id) != held) {
             continue;
@@ -114,8 +115,7 @@ static void survey_still(const struct view *view, bool held)
             }
         }
         messages += queue->offset_next - offset;
-        still_ms =
-            age_of(view, watch->still_ms) > still_ms ? age_of(view, watch->still_ms) : still_ms;
+        still_ms = u64_max(age_of(view, watch->still_ms), still_ms);
     }
     if (count == 0) {
         return;
@@ -157,7 +157,7 @@ static int32_t hot_queue(const struct view *view)
         int64_t count = view->topic->queues[id].offset_next - view->topic->queues[id].offset_first;
         total += count;
         hot = count > most ? id : hot;
-        most = count > most ? count : most;
+        most = i64_max(count, most);
     }
     return view->pair->queue_count > 1 && most >= total - total / 10 ? hot : -1;
 }

@@ -10,6 +10,7 @@
 #include "broker/machine/delays/delays.h"
 #include "broker/machine/queues/recalls.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/min_max.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/properties.h"
@@ -252,8 +253,7 @@ static void on_timer_read(struct broker *broker, void *context, enum status stat
                                       recall->process_known)) {
             timer->print.digests[0] = name_digest_of(timer->topic, timer->key);
         }
-        timer->born_ms =
-            message.born_time_ms > timer->born_ms ? message.born_time_ms : timer->born_ms;
+        timer->born_ms = i64_max(message.born_time_ms, timer->born_ms);
         timer->born_host = message.born_host;
         timer->lag_ms = lag_of(&message);
         go_on(recall, STAGE_BAN);
@@ -320,8 +320,7 @@ static enum likeness likeness_of(const struct recall *recall, int64_t born_ms, u
 static bool may_get_receipt(const struct recall *recall)
 {
     uint64_t recalled_ms = (uint64_t)recall->timer.born_ms + (uint64_t)recall->timer.lag_ms;
-    uint64_t later_ms =
-        recall->trace.stored_ms > recalled_ms ? recall->trace.stored_ms : recalled_ms;
+    uint64_t later_ms = u64_max(recall->trace.stored_ms, recalled_ms);
     return recall->answer == ANSWER_FAILED && recall->trace.born_ms != recall->timer.born_ms &&
            broker_now_ms(recall->broker) < later_ms + RECEIPT_WAIT_MS;
 }

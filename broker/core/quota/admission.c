@@ -5,6 +5,7 @@
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/relay.h"
 #include "broker/machine/queues/serials.h"
+#include "common/base/min_max.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
@@ -127,7 +128,7 @@ static enum status reject_late(struct broker *broker, struct request *request, e
                                struct obstacle obstacle, uint64_t delay_ms)
 {
     uint64_t patience = patience_ms(broker, request, false);
-    uint64_t due_ms = arrival_ms(broker, request) + (delay_ms < patience ? delay_ms : patience);
+    uint64_t due_ms = arrival_ms(broker, request) + u64_min(delay_ms, patience);
     return throttle_reject(broker, &broker->quotas->throttle, request,
                            describe(broker, request, status, obstacle), due_ms);
 }
@@ -446,7 +447,7 @@ enum status quota_admit_fetch(struct broker *broker, struct request *request, st
         return STATUS_OK;
     }
     // Wait at least a tick, which bounds how often one request is dispatched again.
-    uint64_t wait_ms = rate.wait_ms > BROKER_TICK_MS ? rate.wait_ms : BROKER_TICK_MS;
+    uint64_t wait_ms = u64_max(rate.wait_ms, BROKER_TICK_MS);
     uint64_t due_ms = monotonic_ms(broker) + wait_ms;
     if (due_ms > arrival_ms(broker, request) + patience_ms(broker, request, false) ||
         !throttle_hold(broker, &broker->quotas->throttle, request, (struct slice){0}, due_ms)) {

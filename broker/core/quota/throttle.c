@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
+#include "common/base/min_max.h"
 
 #include <stdlib.h>
 
@@ -58,7 +59,7 @@ static struct lane *lane_enter(struct throttle *throttle, struct lane_key key, u
         map_put(&throttle->lanes, &lane->node, slice_of(&lane->key, sizeof lane->key));
     }
     lane->count++;
-    lane->last_due_ms = due_ms > lane->last_due_ms ? due_ms : lane->last_due_ms;
+    lane->last_due_ms = u64_max(due_ms, lane->last_due_ms);
     return lane;
 }
 

@@ -1,5 +1,7 @@
 #include "broker/host/rules/gathering.h"
 
+#include "common/base/min_max.h"
+
 void gathering_note_commit(struct gathering *gathering, uint64_t term, uint64_t commit_ns,
                            uint64_t sync_ns)
 {
@@ -36,9 +38,9 @@ enum gather_verdict gathering_decide(struct gathering *gathering, size_t size, b
 
 void gathering_note_entry(struct gathering *gathering, uint64_t now_ms)
 {
-    uint64_t from_ms = gathering->booked_ms > now_ms ? gathering->booked_ms : now_ms;
+    uint64_t from_ms = u64_max(gathering->booked_ms, now_ms);
     uint64_t latest_ms = now_ms + (uint64_t)GATHER_BURST * GATHER_RIDE_MS;
-    gathering->booked_ms = (from_ms < latest_ms ? from_ms : latest_ms) + GATHER_RIDE_MS;
+    gathering->booked_ms = u64_min(from_ms, latest_ms) + GATHER_RIDE_MS;
 }
 
 uint64_t gathering_ride_until_ms(const struct gathering *gathering, size_t size)

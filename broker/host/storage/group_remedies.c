@@ -3,6 +3,7 @@
 #include "broker/host/storage/group_data_internal.h"
 #include "broker/host/storage/loss_marks.h"
 #include "broker/host/storage/tree.h"
+#include "common/base/min_max.h"
 #include "raft-glue/replica_repair.h"
 #include "raft-glue/state/replica_recover.h"
 
@@ -222,7 +223,7 @@ static uint64_t next_epoch(const struct group_data *data)
 {
     uint64_t own = epoch_of(directory_owner_read(data->settings, &data->group->name).term);
     uint64_t recorded = lineage_since(data->recorded);
-    return epoch_of_recovery(own > recorded ? own : recorded, clock_wall_ms(clock_system()));
+    return epoch_of_recovery(u64_max(own, recorded), clock_wall_ms(clock_system()));
 }
 
 /* Rewrites the log so that this replica is the only member, in a new epoch. On failure, *error may

@@ -1,5 +1,6 @@
 #include "broker/host/group_internal.h"
 #include "common/base/file.h"
+#include "common/base/min_max.h"
 
 enum {
     STEP_SIZE = LIMITS_PICK(2048, 8) * 1024,
@@ -74,8 +75,8 @@ static void verify(uv_work_t *work)
 uint64_t store_scrub_rest_ms(uint64_t pass_ms, size_t groups)
 {
     uint64_t shared_ms = (uint64_t)groups * REST_PER_GROUP_MS;
-    uint64_t rest_ms = (shared_ms > REST_MIN_MS ? shared_ms : REST_MIN_MS) + pass_ms * REST_FACTOR;
-    return rest_ms < REST_MAX_MS ? rest_ms : REST_MAX_MS;
+    uint64_t rest_ms = u64_max(shared_ms, REST_MIN_MS) + pass_ms * REST_FACTOR;
+    return u64_min(rest_ms, REST_MAX_MS);
 }
 
 static void after_verify(uv_work_t *work, int status)
