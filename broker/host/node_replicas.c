@@ -420,6 +420,9 @@ static void start_removal(struct node_replicas *replicas, const struct name *gro
     ASSERT(group->size == 0 ||
            (node_replicas_host(replicas, name_slice(group)) == NULL &&
             replica_plan_deletes(&removal->recorded, replicas->options.settings->node_id)));
+    // The directory that is judged safe to delete must be the one that is deleted.
+    ASSERT(group->size == 0 ||
+           slice_equals(name_slice(group), name_slice(&removal->recorded.name)));
     removal->state = REMOVAL_WORKING;
     removal->group = *group;
     removal->work.data = replicas;

@@ -148,6 +148,8 @@ static bool advance(struct broker *broker, const struct item *item, const struct
         untracked_readers_finished(broker, topic, (uint64_t)grace_s * 1000)) {
         close_topic(broker, item, topic, 0);
     } else if (empty && topic->perm == 0 && now_ms >= item->stamp + BARRED_MS) {
+        // The topic accepts no sends, and the scan that found it empty saw this configuration.
+        ASSERT(topic->write_queue_count == 0 && withdrawals->scanned == item->sequence);
         swap(broker, item, (struct slice){0});
     }
     return true;

@@ -360,6 +360,8 @@ static bool may_be_copy(const struct recall *recall)
 static void act_on(struct recall *recall, enum likeness likeness)
 {
     if (likeness == LIKENESS_COPY && recall->trace_waits) {
+        // A timer that was stored after the ban is a new send, which a recall must not remove.
+        ASSERT(recall->trace.position < recall->banned_at);
         revoke_at(recall, recall->trace.position);
         return;
     }

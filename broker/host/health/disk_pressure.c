@@ -50,6 +50,8 @@ static void start_purge(struct group_host *host)
 {
     struct disk_pressure *pressure = &host->pressure;
     struct replica_view view;
+    // Quarantined files are deleted only for lack of space, and by one job at a time.
+    ASSERT((pressure->over_ratio || host->disk.low) && pressure->state != PRESSURE_PURGING);
     replica_host_glance(host->replica, &view);
     // Delete quarantined files only once the replica has recovered. Until then they may hold the
     // last copy of an entry.
