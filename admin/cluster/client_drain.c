@@ -1,6 +1,6 @@
-/* A broker cannot make a client fetch its route, and an idle client shows nothing of a stale one.
- * So clients have moved once a whole polling interval has passed and their requests have stopped.
- */
+/* A broker cannot make a client fetch a new route, nor see that an idle client has a stale one.
+ * Clients therefore count as moved once a whole route polling interval has passed and their
+ * requests to the node have stopped. */
 #include "admin/cluster/client_drain.h"
 
 #include "admin/cluster/replica_status.h"
@@ -15,12 +15,15 @@ enum { POLL_US = 500000, QUIET_MS = 2000, PROGRESS_MS = 5000, REFRESHES_MAX = 3 
 
 struct load {
     int64_t connections;
-    int64_t anywhere; /* A client of one node has routes to all, and connects when it needs to. */
+    /* Client connections on all nodes. They count because a client of any node has routes to the
+     * drained node too, and may connect to it later. */
+    int64_t anywhere;
     int64_t requests;
 };
 
-/* gRPC clients move when the node tells them to. A release before 0.5 counts all connections, of
- * which one is our own. */
+/* Counts a replica's remoting connections. gRPC clients are left out, because they move when the
+ * node tells them to. A release before 0.5 reports only a total, which includes this command's own
+ * connection. */
 static int64_t connections_to_move(const json_t *status)
 {
     const json_t *applications = json_object_get(status, "applicationConnections");

@@ -6,12 +6,13 @@
 
 struct client_drain {
     int64_t node_id;
-    const char *broker;   /* Only this broker group; NULL: all. */
+    const char *broker;   /* The only broker group to watch, or NULL to watch all. */
     uint64_t refresh_ms;  /* How often clients poll their routes. */
-    uint64_t deadline_ms; /* Monotonic. */
+    uint64_t deadline_ms; /* The monotonic time at which the wait fails. */
 };
 
-/* Blocks, and reports progress on cli->err. CLI_FAILED if the deadline comes first. */
+/* Blocks until the node's clients have moved, and reports progress on cli->err. Returns CLI_FAILED
+ * if the deadline comes first. */
 enum cli_exit client_drain_wait(struct cli *cli, const struct client_drain *drain);
 
 #endif

@@ -1,4 +1,4 @@
-/* Source of the format: TraceDataEncoder. */
+/* The format of trace records is that of Apache's TraceDataEncoder. */
 #include "admin/cluster/client_traces.h"
 
 #include "admin/cluster/lookup.h"
@@ -7,7 +7,7 @@
 
 enum { FIELDS_MAX = 16, FIELD_END = 1, RECORD_END = 2, TRACES_MAX = 64 };
 
-/* Where each kind of record has its fields; 0: it has none. */
+/* The index of each field in each kind of trace record. 0 means that the record lacks the field. */
 static const struct layout {
     const char *type;
     const char *event;
@@ -25,7 +25,7 @@ static const struct layout {
     {"SubAfter", "client consumed", 2, 7, 8, "success", 4, "ms", 3},
 };
 
-/* Empty pieces count. */
+/* Removes and returns the bytes before the next `end` separator. The piece may be empty. */
 static struct slice take(struct slice *rest, uint8_t end)
 {
     const uint8_t *at = rest->size == 0 ? NULL : memchr(rest->data, end, rest->size);

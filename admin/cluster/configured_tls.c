@@ -16,7 +16,8 @@ struct cli_tls configured_tls(const struct config *config)
         .trust_file = trust_file,
         .certificate_file = tls_file(config, "tls.client.certPath"),
         .key_file = tls_file(config, "tls.client.keyPath"),
-        // libraftmq consults the system's authorities only together with the host name.
+        // libraftmq uses the system's CAs only when it also verifies the host name, so authServer
+        // without a CA file turns that verification on.
         .verify_host = config_boolean(config, "tls.client.verifyHostname") ||
                        (config_boolean(config, "tls.client.authServer") && trust_file == NULL),
     };

@@ -1,4 +1,5 @@
-/* How a command that runs for a node reaches that node's cluster. Any thread. */
+/* Derives the CLI's TLS options from a broker's configuration, for commands that run on behalf of a
+ * node and connect to its cluster. Any thread. */
 #ifndef ADMIN_CLUSTER_CONFIGURED_TLS_H
 #define ADMIN_CLUSTER_CONFIGURED_TLS_H
 
@@ -6,7 +7,7 @@
 
 struct config;
 
-/* From a broker's tls.enable and tls.client.*. The result borrows from `config`. */
+/* Reads a broker's tls.enable and tls.client.* settings. The result borrows from `config`. */
 struct cli_tls configured_tls(const struct config *config);
 
 #endif

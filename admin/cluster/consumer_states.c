@@ -47,7 +47,8 @@ static enum cli_exit read_offset(struct cli *cli, const struct broker_data *brok
     return code == CLI_NOT_FOUND ? CLI_OK : code;
 }
 
-/* A group without consumers is rejected. */
+/* Adds the subscription of the group's connected consumers to `group`. A broker rejects the request
+ * if no consumer is connected, so a failure is ignored. */
 static void read_consumers(struct cli *cli, const struct broker_data *broker, const json_t *message,
                            json_t *group)
 {
@@ -128,7 +129,9 @@ enum cli_exit consumer_facts_read(struct cli *cli, const struct broker_data *bro
     if (code == CLI_OK && reply.command.code == RESPONSE_SUCCESS) {
         *facts = json_parse(reply.command.body);
         code = *facts == NULL ? cli_nonsense(cli, broker->name) : CLI_OK;
-    } else if (code == CLI_OK) { // Earlier releases may also deny a request that they lack.
+        // Fall back after any rejection, because an earlier release may answer an unknown request
+        // with a denial.
+    } else if (code == CLI_OK) {
         code = read_basic_facts(cli, broker, message, facts);
     }
     cli_reply_close(&reply);
@@ -166,7 +169,7 @@ static bool sql_excludes(const char *condition, const json_t *message)
     return excludes;
 }
 
-/* The group's present subscription, if it excludes the message; else NULL. */
+/* Returns the consumer group's current filter if it excludes the message, and otherwise NULL. */
 static const char *excluding_filter(const json_t *group, const json_t *message)
 {
     const char *sql = json_member_word(group, "sql");

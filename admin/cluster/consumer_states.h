@@ -1,5 +1,6 @@
-/* How far each consumer group is with one message: facts from its broker group, and what follows
- * from them. An offset alone proves little, so a state says what it leaves open. */
+/* Tells how far each consumer group has got with one message, from facts that the message's broker
+ * group reports. A committed offset does not prove consumption, so each state also says what
+ * remains unknown. */
 #ifndef ADMIN_CLUSTER_CONSUMER_STATES_H
 #define ADMIN_CLUSTER_CONSUMER_STATES_H
 
@@ -9,8 +10,9 @@
 
 enum { CONSUMER_GROUPS_MAX = 100 };
 
-/* *facts is a new object as from REQUEST_RAFTMQ_MESSAGE_STATE, or NULL after a failure. Other
- * brokers give fewer facts, and each group then has `basic`. `message` is a row of lookup.h. */
+/* Sets *facts to a new object in the format of REQUEST_RAFTMQ_MESSAGE_STATE, or to NULL after a
+ * failure. Brokers without that request give fewer facts, and each consumer group is then marked
+ * `basic`. `message` is a row from lookup.h. */
 enum cli_exit consumer_facts_read(struct cli *cli, const struct broker_data *broker,
                                   const json_t *message, json_t **facts);
 
@@ -19,7 +21,8 @@ struct consumer_state {
     char detail[400];
 };
 
-/* `group` is one of the facts' groups; `failed`: it has a retry or dead letter of the message. */
+/* `group` is one of the consumer groups from consumer_facts_read(). `failed` says that this group
+ * has a retry or a dead-letter message for the message. */
 struct consumer_state consumer_state_of(const json_t *group, const json_t *message, bool failed);
 
 #endif

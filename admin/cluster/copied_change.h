@@ -1,11 +1,12 @@
-/* The end of a change that the cluster record copies between broker groups by itself, such as a
- * setting for the cluster or a quota. */
+/* Ends the fan-out of a change that the cluster record also copies between broker groups, such as a
+ * cluster-wide setting or a quota. */
 #ifndef ADMIN_CLUSTER_COPIED_CHANGE_H
 #define ADMIN_CLUSTER_COPIED_CHANGE_H
 
 #include "admin/cluster/fan_out.h"
 
-/* In place of fan_end(). It also says what becomes of a change that only some groups have. */
+/* Call this instead of fan_end(). If only some broker groups took the change, it also tells the
+ * user how the others will get it. */
 enum cli_exit copied_change_end(struct fan_out *fan);
 
 #endif

@@ -4,10 +4,12 @@
 
 struct placing {
     size_t host_count;
-    size_t rack_of[NODE_ID_MAX]; /* The index of the rack's first host, which indexes the rest. */
+    /* Each host's rack, identified by the index of the rack's first host. The per-rack arrays use
+     * that index. */
+    size_t rack_of[NODE_ID_MAX];
     size_t rack_size[NODE_ID_MAX];
     size_t rack_load[NODE_ID_MAX];
-    size_t in_rack[NODE_ID_MAX]; /* Replicas of the group that is being placed. */
+    size_t in_rack[NODE_ID_MAX]; /* Per rack, the replicas that the group being placed has there. */
     size_t load[NODE_ID_MAX];
 };
 
@@ -21,12 +23,14 @@ static bool is_better(const struct placing *placing, size_t host, size_t other)
     if (placing->load[host] != placing->load[other]) {
         return placing->load[host] < placing->load[other];
     }
-    // Otherwise the last idle hosts could all be on one rack.
+    // Break ties by the racks' load per host. Otherwise the last idle hosts could all be on one
+    // rack.
     return placing->rack_load[rack] * placing->rack_size[other_rack] <
            placing->rack_load[other_rack] * placing->rack_size[rack];
 }
 
-/* Ties go to the first from `start` on, so that groups do not all share the same neighbors. */
+/* Adds the best free host to `group`. Ties go to the first host from `start` on, so that the groups
+ * do not all land on the same set of hosts. */
 static void place_replica(struct placing *placing, size_t start, struct node_set *group)
 {
     size_t best = SIZE_MAX;

@@ -47,7 +47,8 @@ void group_copies_close(struct group_copies *copies)
     json_decref(copies->modes);
 }
 
-/* The response's body; *out stays NULL if the broker does not know the request. */
+/* Sends a request about `topic` and parses the response's body into *out. Leaves *out unchanged if
+ * the broker does not support the request. */
 static enum cli_exit ask_json(struct cli *cli, const struct broker_data *broker, int32_t code,
                               const char *topic, json_t **out)
 {
@@ -111,7 +112,8 @@ enum cli_exit group_copies_read(struct cli *cli, struct group_copies *copies,
     {
         group = json_string_value(value);
         if (group != NULL && group_table_find(&table, slice_text(group)) != NULL) {
-            note_group(copies, group); // A deleted group may have left its offsets.
+            // Only groups in the table count: a deleted group may have left offsets.
+            note_group(copies, group);
         }
     }
     json_t *of_topic =

@@ -13,12 +13,14 @@ enum { RESTARTS_MAX = 8, PAGES_MAX = 4096 };
 struct inventory {
     struct cli *cli;
     enum inventory_kind kind;
-    const char *key; /* The member of a row that holds its name. */
+    const char *key; /* The JSON key under which a row holds its topic or consumer group name. */
     bool system_too;
     bool lags_known;
-    bool filtered;        /* By the user's rights. */
+    bool filtered;        /* A broker omitted rows on which the user has no right. */
     json_t *rows_by_name; /* {name: [a row per broker group]} */
-    json_t *lags;         /* {name: {the other name of a pair of group and topic: lag}} */
+    /* {name: {partner: lag}}, where a topic's partners are its consumer groups and a consumer
+     * group's partners are its topics. */
+    json_t *lags;
 };
 
 enum cli_exit ask_if_supported(struct cli *cli, const struct broker_data *broker,
@@ -39,7 +41,7 @@ enum cli_exit ask_if_supported(struct cli *cli, const struct broker_data *broker
 
 /* --- One broker group --------------------------------------------------------------------- */
 
-/* Append a table of RAFTMQ_SUMMARY to rows. */
+/* Reads all pages of one REQUEST_RAFTMQ_SUMMARY table, and appends them to `rows`. */
 static enum cli_exit read_table(struct inventory *inventory, const struct broker_data *broker,
                                 const char *table, json_t *rows, bool *supported)
 {
@@ -57,7 +59,8 @@ static enum cli_exit read_table(struct inventory *inventory, const struct broker
         json_decref(before);
         json_array_extend(rows, json_object_get(page, "rows"));
         more = json_object_get(page, "next") != NULL;
-        if (json_is_true(json_object_get(page, "stale"))) { // The next row has been deleted.
+        // The next page's first row was deleted, so the listing restarts.
+        if (json_is_true(json_object_get(page, "stale"))) {
             json_array_clear(rows);
             more = true;
             restarts++;
@@ -92,7 +95,8 @@ json_t *topic_config_row(const struct topic_config *topic, const struct broker_d
                      topic->write_queues, "perm", topic->perm, "order", topic->order);
 }
 
-/* With RocketMQ's own requests. */
+/* Reads the topics' or consumer groups' settings with Apache's standard requests, for brokers that
+ * lack REQUEST_RAFTMQ_SUMMARY. */
 static enum cli_exit read_settings(const struct inventory *inventory,
                                    const struct broker_data *broker, json_t *rows)
 {
@@ -147,13 +151,15 @@ static json_t *member_or_new(json_t *object, const char *key, json_t *(*make)(vo
     return member;
 }
 
-/* A group is behind by the sum over its topics, and a topic by as much as its slowest group. */
+/* A consumer group's lag is the sum over its topics. A topic's lag is that of its slowest consumer
+ * group. */
 static json_int_t combine(enum inventory_kind kind, json_int_t so_far, json_int_t lag)
 {
     return kind == INVENTORY_GROUPS ? so_far + lag : lag > so_far ? lag : so_far;
 }
 
-/* Add rows of [group, topic, lag] to the totals. Returns a new object {name: lag here}. */
+/* Adds one broker group's rows of [group, topic, lag] to the cluster's totals. Returns a new object
+ * {name: lag in this broker group}. */
 static json_t *add_lags(struct inventory *inventory, const json_t *pairs)
 {
     json_t *here = json_object();
@@ -185,7 +191,9 @@ static enum cli_exit read_broker(struct inventory *inventory, const struct broke
     if (code == CLI_OK && supported) {
         code = read_table(inventory, broker, "lags", pairs, &supported);
     } else if (code == CLI_OK) {
-        json_array_clear(rows); // Leadership may have moved to an older node between pages.
+        // Drop any pages already read: leadership may have moved to a node of an older release
+        // between pages.
+        json_array_clear(rows);
         code = read_settings(inventory, broker, rows);
     }
     inventory->lags_known &= supported;
@@ -323,7 +331,8 @@ enum cli_exit inventory_print(struct cli *cli, enum inventory_kind kind, bool sy
     if (fan_has_result(&fan)) {
         print(&inventory, columns, count);
     }
-    if (inventory.filtered && cli->on_behalf == NULL) { // The console's pages say so themselves.
+    // The console's pages show their own notice about hidden rows.
+    if (inventory.filtered && cli->on_behalf == NULL) {
         cli_fail(cli, CLI_OK, "only the %s on which this user has a right are listed",
                  kind == INVENTORY_TOPICS ? "topics" : "consumer groups");
     }

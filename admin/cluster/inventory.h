@@ -1,5 +1,6 @@
-/* All topics or consumer groups of the cluster, with their figures. Each broker group's leader is
- * read in pages. Apache's and older brokers give settings only. Failures are reported. */
+/* Lists all topics or consumer groups of the cluster with their statistics, which each broker
+ * group's leader returns in pages. Apache brokers and older releases return only settings. Failures
+ * are reported. */
 #ifndef ADMIN_CLUSTER_INVENTORY_H
 #define ADMIN_CLUSTER_INVENTORY_H
 
@@ -9,13 +10,15 @@
 
 enum inventory_kind { INVENTORY_TOPICS, INVENTORY_GROUPS };
 
-/* Print a table with a row per name. JSON has a row per name and broker group; the console gets the
- * table's rows, each with those in "brokers". A total is absent unless all broker groups told their
- * part. A topic's lag is that of the consumer group that is furthest behind. */
+/* Prints a table with one row per topic or consumer group. JSON output has one row per name and
+ * broker group; the console gets the table's rows, with the per-broker rows under "brokers". A
+ * total is omitted unless all broker groups reported their share. A topic's lag is that of its
+ * slowest consumer group. */
 enum cli_exit inventory_print(struct cli *cli, enum inventory_kind kind, bool system_too,
                               const struct column *columns, size_t count);
 
-/* A new object: topic, broker, readQueues, writeQueues, perm and order. */
+/* Returns a new JSON object with the keys topic, broker, readQueues, writeQueues, perm and
+ * order. */
 json_t *topic_config_row(const struct topic_config *topic, const struct broker_data *group);
 
 /* Send one of raftmq's own requests to a leader. On CLI_OK, *answer is a new object, or NULL if the

@@ -16,7 +16,8 @@ static bool parse_item(struct slice item, struct slice *broker, struct lookup_pl
            place->position >= 0 && place->time_ms >= 0;
 }
 
-/* False if the group is finished. */
+/* Sets *place to where the search resumes in this broker group. Returns false if the cursor shows
+ * that the group is finished. */
 static bool find_place(const struct key_walk *walk, const struct broker_data *group,
                        struct lookup_place *place)
 {
@@ -82,7 +83,9 @@ enum cli_exit key_walk_visit(struct key_walk *walk, const struct broker_data *gr
         fan_note(&walk->fan, CLI_OK);
         return CLI_OK;
     }
-    if (walk->late) { // Never the first group, so that each call advances.
+    // Time is up, so skip this group. The first group is never skipped, so every call makes
+    // progress.
+    if (walk->late) {
         progress.more = true;
     } else {
         code = lookup_any_id(cli, group, &paged, rows);

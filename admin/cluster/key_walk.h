@@ -1,6 +1,7 @@
-/* A search by key through all broker groups of a topic, which a cursor continues.
+/* Searches all broker groups of a topic for a message key. A search that stops early returns a
+ * cursor, from which a later call continues.
  *
- * The cursor lists the groups that are not finished: "BROKER:POSITION:TIME,...". */
+ * The cursor lists the unfinished broker groups: "BROKER:POSITION:TIME,...". */
 #ifndef ADMIN_CLUSTER_KEY_WALK_H
 #define ADMIN_CLUSTER_KEY_WALK_H
 
@@ -13,26 +14,28 @@ struct key_walk {
     uint64_t deadline_ms;
     const char *cursor; /* Borrowed. */
     struct buf next;
-    bool stopped; /* A group that responds has more to search. */
+    bool stopped; /* A reachable broker group has more messages left to search. */
     bool late;
-    bool gap; /* Some messages cannot be reached. */
+    bool gap; /* A broker could not list all messages with the key. */
 };
 
-/* A failure is kept in walk->fan. Always end with key_walk_close(). */
+/* Begins a search. After a failure, walk->fan.code holds it. Always end with key_walk_close(). */
 void key_walk_open(struct cli *cli, struct key_walk *walk, const char *topic,
                    const struct search_options *options);
 void key_walk_close(struct key_walk *walk);
 
-/* Append what the group that fan_next() gave last has, and note its result in the fan-out. */
+/* Appends the matches in `group`, which fan_next() returned last, to `rows`, and records the result
+ * in the fan-out. */
 enum cli_exit key_walk_visit(struct key_walk *walk, const struct broker_data *group,
                              const struct lookup *lookup, json_t *rows);
 
-/* Name the groups that were not searched. Returns the command's result. */
+/* Reports the broker groups that were down and so not searched. Returns the command's result. */
 enum cli_exit key_walk_end(struct key_walk *walk);
-/* Then, before the rows are printed: give the cursor, if the search has stopped early. */
+/* Gives the user the cursor if the search stopped early. Call it after key_walk_end() and before
+ * printing the rows. */
 void key_walk_tell_cursor(struct key_walk *walk, json_t *rows);
 
-/* Was everything searched, so that no match means that there is none? */
+/* True if all messages were searched, so that an empty result proves that nothing matches. */
 bool key_walk_is_complete(const struct key_walk *walk);
 
 #endif

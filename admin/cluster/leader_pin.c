@@ -15,17 +15,22 @@
 
 enum {
     POLL_MS = 50,
-    RECORD_WAIT_MS = 5000, /* A new cluster's record forms in this time, and an election ends. */
-    REPORT_LAG_MS = 3000,  /* The record learns a group's level and members this much later. */
-    TAKE_OVER_MS = 10000,  /* A node asks for the topology once a second. */
+    /* Long enough for a new cluster's record to form, or for an election to end. */
+    RECORD_WAIT_MS = 5000,
+    /* How long the cluster record may take to learn a group's feature level and members. */
+    REPORT_LAG_MS = 3000,
+    /* How long the target has to learn of its pin and take over. A node fetches the topology once a
+     * second. */
+    TAKE_OVER_MS = 10000,
 };
 
 struct pinning {
     struct cli *cli;
     struct cli quiet;
     const struct leader_move *move;
-    json_t *status;   /* group_status() */
-    json_t *settings; /* Of the leader's node; NULL if it did not give them. */
+    json_t *status; /* The latest result of group_status(). */
+    /* The settings of the leader's node, or NULL if that node did not return them. */
+    json_t *settings;
     struct record record;
 };
 
@@ -76,13 +81,15 @@ static int64_t leader_id(const struct pinning *pinning)
     return json_member_number(group_leader_row(pinning->status), "memberId");
 }
 
-/* The leader as this replica's copy of the topology has it; 0 from a release before 0.5. */
+/* Returns the intended leader according to this replica's copy of the topology. Returns 0 for a
+ * release before 0.5. */
 static int64_t intended_by(const json_t *row)
 {
     return json_member_number(json_object_get(row, "status"), "intendedLeader");
 }
 
-/* Why the member would not take over, or would hand back at once; NULL if it can lead. */
+/* Returns the reason why this member would not take over leadership, or would hand it back at once.
+ * Returns NULL if the member can lead. */
 static const char *why_unfit(const struct pinning *pinning, int64_t id)
 {
     const json_t *leader = group_leader_row(pinning->status);
@@ -100,7 +107,8 @@ static const char *why_unfit(const struct pinning *pinning, int64_t id)
     return NULL;
 }
 
-/* Of equally up-to-date voters, the first after the leader, so that groups do not gather on one. */
+/* Picks the most up-to-date voter that can lead. Ties go to the first id after the leader's, so
+ * that the groups' leaders do not gather on one node. */
 static int64_t choose_target(const struct pinning *pinning)
 {
     int64_t best = 0;
@@ -122,7 +130,8 @@ static enum cli_exit transfer(struct cli *cli, const struct broker_data *group, 
     struct cli_reply reply = {0};
     draft_init_json(&request, REQUEST_RAFTMQ_TRANSFER, 1);
     draft_number(&request, "target", target);
-    // Once: who leads by then would hand it on.
+    // Send the request only once, because a retry could reach the new leader, which would transfer
+    // leadership again.
     enum cli_exit code = call_leader_once(cli, group, &request.command, &reply);
     if (code == CLI_OK && reply.command.code != RESPONSE_SUCCESS) {
         code = cli_refused(cli, group->name, &reply.command);
@@ -178,7 +187,7 @@ static const char *try_record(struct pinning *pinning)
                : NULL;
 }
 
-/* NULL if a pin can be recorded. */
+/* Returns the reason why the cluster record cannot store a pinned leader, or NULL if it can. */
 static const char *why_no_pin(struct pinning *pinning)
 {
     static const char *const old = "a pin needs feature level 5";
@@ -196,7 +205,7 @@ static const char *why_no_pin(struct pinning *pinning)
     return why == NULL && held ? old : why;
 }
 
-/* Node 0 ends the pin. */
+/* Stores `node` in the cluster record as the group's pinned leader. Node 0 removes the pin. */
 static enum cli_exit record_pin(struct pinning *pinning, struct cli *cli, int64_t node)
 {
     struct draft request;
@@ -228,8 +237,9 @@ static enum cli_exit record_pin(struct pinning *pinning, struct cli *cli, int64_
 
 /* --- The move ----------------------------------------------------------------------------- */
 
-/* The target must know of the pin first, or it would hand back to the preferred leader. A transfer
- * to a named member is safe to repeat, and may meet the balancer's own. */
+/* Transfers leadership once the target knows that it is pinned; any earlier, it would hand back to
+ * the preferred leader. A transfer to a named member is safe to repeat, even if the leader balancer
+ * starts the same transfer. */
 static bool hand_over(struct pinning *pinning, int64_t target)
 {
     uint64_t until_ms = now_ms() + TAKE_OVER_MS;
@@ -295,7 +305,8 @@ static enum cli_exit move_unpinned(struct pinning *pinning, const char *why)
                                      SLICE_ARGS(name), why);
 }
 
-/* A member that has just started, or a new leader, needs a moment for its links. */
+/* Waits for a leader, and then for the target to be fit to lead. A member that has just started, or
+ * a new leader, needs a moment to connect to its peers. */
 static void await_fitness(struct pinning *pinning)
 {
     int64_t target = pinning->move->target;
@@ -316,7 +327,8 @@ static enum cli_exit move_lastingly(struct pinning *pinning, int64_t *pinned)
     const struct leader_move *move = pinning->move;
     struct slice name = move->group->name;
     await_fitness(pinning);
-    if (!any_responds(pinning)) { // The request's own failure names the cause.
+    // Try the transfer anyway, because its error tells the user why no replica responds.
+    if (!any_responds(pinning)) {
         enum cli_exit code = transfer(pinning->cli, move->group, move->target);
         return code != CLI_OK ? code
                               : cli_fail(pinning->cli, CLI_UNREACHABLE,

@@ -1,5 +1,6 @@
-/* Moves a group's leadership so that it stays: the record gets a pin, and then the leader hands
- * over. Functions that return an enum cli_exit have reported any failure. */
+/* Moves a broker group's leadership permanently. The target is first stored in the cluster record
+ * as the pinned leader, which the leader balancer respects, and then the leader hands over.
+ * Functions that return an enum cli_exit have reported any failure. */
 #ifndef ADMIN_CLUSTER_LEADER_PIN_H
 #define ADMIN_CLUSTER_LEADER_PIN_H
 
@@ -7,14 +8,16 @@
 
 struct leader_move {
     const struct broker_data *group;
-    const char *via; /* Chooses the record of the metadata group; may be NULL. */
-    int64_t target;  /* 0: the most up-to-date other voter. */
-    bool temporary;  /* Record no pin. */
+    /* The address through which to reach the cluster record when the metadata group itself is
+     * moved. May be NULL. */
+    const char *via;
+    int64_t target; /* The node that is to lead, or 0 for the most up-to-date other voter. */
+    bool temporary; /* Transfer leadership without recording a pinned leader. */
 };
 
-/* *pinned gets the node, or 0 if the move is temporary. Where no pin can be recorded, a move with a
- * target fails if the balancer would take it back, and any other is temporary and says so. A
- * failure leaves the earlier pin, or reports that it could not. */
+/* Sets *pinned to the pinned node, or to 0 if the move is temporary. If no pin can be recorded, the
+ * move is temporary, and a warning says why. A failed move restores the earlier pin, or reports
+ * that it could not. */
 enum cli_exit leader_move(struct cli *cli, const struct leader_move *move, int64_t *pinned);
 
 #endif

@@ -4,7 +4,8 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
-/* Leaves the last name in `after`, or nothing if the page is empty. False unless the names rise. */
+/* Adds a page of lite topics to `sum`, and leaves the page's last name in `after` (empty for an
+ * empty page). Returns false if the page is malformed or does not advance past the previous one. */
 static bool add_page(const json_t *queues, struct buf *after, struct lite_lag *sum)
 {
     size_t size = json_array_size(queues);

@@ -11,7 +11,8 @@ struct lite_lag {
     int64_t lag;
 };
 
-/* Reads them page by page. All are 0 if the broker group lacks the topic. */
+/* Sums the consumer group's lag over the lite topics, reading them in pages. All sums are 0 if the
+ * broker group lacks the topic. */
 enum cli_exit lite_lag_read(struct cli *cli, const struct broker_data *broker, const char *topic,
                             const char *group, struct lite_lag *sum);
 

@@ -17,10 +17,12 @@
 #include <stdlib.h>
 
 enum {
-    PAGE_MAX = 64,                /* Brokers return no more for one request, */
-    UNIQUE_PAGE_MAX = 32,         /* or for a message id. */
-    PAGE_FULL_SIZE = 4096 * 1024, /* A larger page may lack a message that did not fit. */
-    INDEX_TIME_UNIT_MS = 1000,    /* Apache's index rounds times down by up to this. */
+    PAGE_MAX = 64,        /* The most messages that a broker returns for one query by key. */
+    UNIQUE_PAGE_MAX = 32, /* The most messages that a broker returns for one query by message id. */
+    /* From this many bytes on, a page counts as full: the broker may have left out a message that
+     * did not fit. */
+    PAGE_FULL_SIZE = 4096 * 1024,
+    INDEX_TIME_UNIT_MS = 1000, /* Apache's key index rounds store times down by up to this much. */
     UNPACKED_MAX = 16 * 1024 * 1024,
 };
 
@@ -98,7 +100,8 @@ bool keys_contain(struct slice keys, struct slice key)
     return false;
 }
 
-/* Brokers find by hash. */
+/* Checks that the message really has the key. Brokers look keys up by hash, so they may return
+ * other messages too. */
 static bool has_key(const struct message *message, const struct lookup *lookup)
 {
     struct slice value;
@@ -123,9 +126,9 @@ struct paging {
     const struct lookup *lookup;
     struct lookup_progress *progress;
     json_t *rows;
-    int64_t left;   /* Matches. */
-    int64_t size;   /* Of a page. */
-    int64_t end_ms; /* Of the next page. */
+    int64_t left;   /* How many more matches the caller wants. */
+    int64_t size;   /* How many messages to request in the next page. */
+    int64_t end_ms; /* The latest store time to request in the next page. */
     bool over;
 };
 
@@ -154,7 +157,9 @@ static int newest_first(const void *left, const void *right)
     return (a->physical_offset < b->physical_offset) - (a->physical_offset > b->physical_offset);
 }
 
-/* Takes the messages in [floor, place), up to one match too many. Returns how many the page has. */
+/* Appends the page's matches whose positions are at least `floor` and not yet searched. Stops and
+ * sets progress->more at the first match beyond the limit. Returns the number of messages in the
+ * page. */
 static int64_t take_page(struct paging *paging, struct slice body, int64_t floor)
 {
     const struct lookup *lookup = paging->lookup;
@@ -190,7 +195,8 @@ static int64_t take_page(struct paging *paging, struct slice body, int64_t floor
     return (int64_t)count;
 }
 
-/* Apache and release 0.3 continue only by time, so their pages overlap. */
+/* Handles a page from Apache or release 0.3. Those brokers can resume a search only by store time,
+ * so consecutive pages overlap. */
 static void take_page_by_time(struct paging *paging, struct slice body)
 {
     struct lookup_place *place = &paging->progress->place;
@@ -292,7 +298,8 @@ json_t *lookup_offset_id(const struct cli *cli, const struct broker_data *broker
     return view(cli, broker, &(struct lookup){.topic = topic}, offset_id);
 }
 
-/* Every group has the same positions, so only the id's address tells whose it is. */
+/* True if this broker group issued the offset message id. Any group may have a message at the id's
+ * position, so only the address in the id can tell. */
 static bool gave_id(const struct broker_data *broker, const char *offset_id)
 {
     struct host giver;
@@ -301,7 +308,8 @@ static bool gave_id(const struct broker_data *broker, const char *offset_id)
     bool found = false;
     bool valid = offset_message_id_parse(slice_text(offset_id), &giver, &position) == STATUS_OK;
     for (size_t i = 0; valid && i < broker->address_count; i++) {
-        // An id holds no address of a node that is advertised by name.
+        // For a node that is advertised by host name, the id holds no IP address, so only the port
+        // is compared.
         found |= host_parse(broker->addresses[i].address, &host) == STATUS_OK &&
                  host.port == giver.port && (host.address == 0 || host.address == giver.address);
     }

@@ -1,5 +1,5 @@
-/* Finding messages. Each is a row as from message_json_for(), with its "broker". Functions that
- * return an enum cli_exit have reported any failure. */
+/* Finds messages by key or id. Each result is a JSON row from message_json_for(), plus the key
+ * "broker". Functions that return an enum cli_exit have reported any failure. */
 #ifndef ADMIN_CLUSTER_LOOKUP_H
 #define ADMIN_CLUSTER_LOOKUP_H
 
@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-/* As the options give them; NULL: any. */
+/* Message filters as typed on the command line. A NULL member does not filter. */
 struct match_options {
     const char *tags;
     const char *sql;
@@ -16,7 +16,8 @@ struct match_options {
     const char *until;
 };
 
-/* The flags of a member `match`, except --time, whose meaning differs. */
+/* The filter flags for an options struct that has a member `match`. Each command declares --time
+ * itself, because its meaning differs between commands. */
 #define MATCH_FLAGS(type)                                                                          \
     {'T',                                                                                          \
      "tag",                                                                                        \
@@ -47,12 +48,12 @@ struct match_options {
             offsetof(type, match.until), 0, 0                                                      \
     }
 
-/* Evaluated here, so it needs nothing of the broker. */
+/* Parsed message filters. The CLI evaluates them itself, so they work with any broker. */
 struct message_match {
     struct slice tags;
     struct sql_filter *sql;
     struct slice body;
-    int64_t unreadable; /* Compressed bodies that could not be searched. */
+    int64_t unreadable; /* The number of compressed bodies that could not be searched. */
     int64_t from_ms;
     int64_t until_ms;
 };
@@ -60,46 +61,51 @@ struct message_match {
 /* Always end with match_close(). */
 WARN_UNUSED enum cli_exit match_open(struct cli *cli, const struct match_options *options,
                                      struct message_match *match);
-/* Says how many bodies could not be searched. */
+/* Releases the filters, and reports how many message bodies could not be searched. */
 void match_close(struct cli *cli, struct message_match *match);
-/* Does it choose by more than time? */
+/* True if a tag, SQL or body filter is set, and not just a time range. */
 bool match_filters(const struct message_match *match);
 bool match_passes(struct message_match *match, const struct message *message);
 
-/* A search by key goes from newer to older messages, and has passed this one. */
+/* The last message that a search by key has passed. The search goes from newer to older
+ * messages. */
 struct lookup_place {
-    int64_t position; /* 0: none. */
-    int64_t time_ms;  /* For brokers that cannot continue by position. */
+    int64_t position; /* The message's log position, or 0 before the first message. */
+    /* The message's store time, for brokers that cannot resume a search by position. */
+    int64_t time_ms;
 };
 
 #define LOOKUP_START ((struct lookup_place){0})
 
 struct lookup_progress {
-    struct lookup_place place; /* Where it begins, and then where it has stopped. */
-    uint64_t deadline_ms;      /* As from search_deadline(). */
-    bool more;                 /* It has stopped before the end. */
+    struct lookup_place place; /* On input, where the search begins; on output, where it stopped. */
+    uint64_t deadline_ms;      /* When to stop searching, as returned by search_deadline(). */
+    bool more;                 /* The search stopped before the oldest message. */
     bool gap;                  /* The broker cannot list some of the key's messages. */
 };
 
 struct lookup {
     const char *topic;
-    const char *key;                  /* A word of KEYS or a message id. */
-    bool unique;                      /* Only as a message id. */
-    int64_t max;                      /* Matches per broker group. */
-    struct message_match *match;      /* NULL: all. */
-    struct lookup_progress *progress; /* In one broker group; may be NULL. */
+    const char *key; /* One word of a message's KEYS property, or a message id. */
+    bool unique;     /* Match `key` only against message ids, and not against KEYS. */
+    int64_t max;     /* The most matches to return per broker group. */
+    /* Further filters, or NULL to accept every message with the key. */
+    struct message_match *match;
+    /* Resumes and records the search's progress in one broker group. May be NULL. */
+    struct lookup_progress *progress;
 };
 
-/* Append the newest visible messages of one broker group that match. */
+/* Appends to `rows` the newest matching messages of one broker group that consumers can see. */
 enum cli_exit lookup_broker(struct cli *cli, const struct broker_data *broker,
                             const struct lookup *lookup, json_t *rows);
-/* The same, but the key may also be an offset id: in one broker group, or in all of the topic. */
+/* Like lookup_broker(), but the key may also be an offset message id. lookup_topic() does this in
+ * every broker group of the topic. */
 enum cli_exit lookup_any_id(struct cli *cli, const struct broker_data *broker,
                             const struct lookup *lookup, json_t *rows);
 enum cli_exit lookup_topic(struct cli *cli, const struct lookup *lookup, json_t *rows);
 
-/* The message of a topic at the position of an offset id, even if it is not visible. NULL if there
- * is none, or it cannot be read; nothing is reported. */
+/* Returns the topic's message at the log position in an offset message id, even if consumers cannot
+ * see it. Returns NULL, without a report, if there is none or it cannot be read. */
 json_t *lookup_offset_id(const struct cli *cli, const struct broker_data *broker, const char *topic,
                          const char *offset_id);
 

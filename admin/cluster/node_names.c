@@ -1,3 +1,5 @@
+/* Compares the name with the addresses of each group's members and of each node in the cluster
+ * record. */
 #include "admin/cluster/node_names.h"
 
 #include "admin/cluster/record.h"
@@ -9,15 +11,16 @@
 #include <netdb.h>
 #include <strings.h>
 
-/* From worst to best. Only the nodes with the best match count. */
+/* How well a node matches the given name, from worst to best. Only the nodes with the best match
+ * count. */
 enum match { MATCH_NONE, MATCH_ADDRESS, MATCH_FIRST_LABEL, MATCH_EXACT };
 
 struct search {
-    struct host wanted; /* With port 0: any. */
-    uint32_t address;   /* Its IPv4 address; 0: none. */
+    struct host wanted; /* The host to find. Port 0 matches any port. */
+    uint32_t address;   /* The IPv4 address of the wanted host, or 0 if it has none or several. */
     enum match best;
     int64_t id;
-    int64_t other_id; /* Of a second node that matches as well; 0: none. */
+    int64_t other_id; /* A second node that matches equally well, or 0. */
 };
 
 static enum match match_of(const struct search *search, struct host host)
@@ -85,7 +88,8 @@ static enum cli_exit search_groups(struct cli *cli, struct search *search)
     return code;
 }
 
-/* Only the record knows a node without replicas. A cluster may have no record. */
+/* Searches the cluster record too, because only the record knows nodes without replicas. A failure
+ * is ignored, since a cluster may have no record. */
 static void search_record(const struct cli *cli, struct search *search)
 {
     struct cli quiet = cli_quiet(cli);
@@ -103,7 +107,8 @@ static void search_record(const struct cli *cli, struct search *search)
     record_close(&record);
 }
 
-/* 0 for a name with several, such as one for the whole cluster. */
+/* Resolves a host to its IPv4 address. Returns 0 for a name with several addresses, such as a name
+ * for the whole cluster. */
 static uint32_t sole_address(struct host host)
 {
     const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
@@ -126,7 +131,8 @@ enum cli_exit node_id_of(struct cli *cli, const char *name, int64_t *id)
     if (is_number && *id > 0) {
         return CLI_OK;
     }
-    // A name that the console's user typed would stay in the broker's table of host names.
+    // The console accepts no host names: it runs inside the broker, whose table of host names would
+    // keep each one that a user typed.
     if (is_number || cli->on_behalf != NULL ||
         (host_parse_name(text, 0, &search.wanted) != STATUS_OK &&
          host_parse(text, &search.wanted) != STATUS_OK)) {

@@ -10,10 +10,13 @@
 
 enum {
     POLL_MS = 250,
-    PROGRESS_MS = 5000, /* Between lines that differ only in what the operation waits for. */
+    /* The least time between progress lines that differ only in what the operation waits for. */
+    PROGRESS_MS = 5000,
     LINE_SIZE = 512,
     FOLLOW_PATIENCE_MS = 120000,
-    METADATA_START_MS = 10000, /* The metadata group reacts to the groups' next reports. */
+    /* How long to wait for the metadata group to start moving a replica, which it does after the
+     * broker groups' next reports. */
+    METADATA_START_MS = 10000,
     ROUTES_PATIENCE_MS = 10000,
     ROUTES_POLL_MS = 50,
 };
@@ -25,7 +28,7 @@ static uint64_t now_ms(void)
     return clock_monotonic_ms(clock_system());
 }
 
-/* Standard output is one document if it is JSON. */
+/* With JSON output, progress goes to standard error, so that standard output stays one document. */
 static FILE *progress_file(const struct cli *cli)
 {
     return cli->json ? cli->err : cli->out;
@@ -192,7 +195,7 @@ json_t *operation_row(const struct record *record, const struct topology_operati
 }
 
 struct progress {
-    uint64_t printed_ms; /* 0: nothing is printed yet. */
+    uint64_t printed_ms; /* When the last progress line was printed, or 0 before the first. */
     unsigned left;
     char waits[LINE_SIZE];
 };
@@ -218,7 +221,8 @@ static void print_progress(FILE *out, const struct record *record,
     snprintf(progress->waits, sizeof progress->waits, "%s", waits);
 }
 
-/* A nameserver that does not respond misleads no command. */
+/* True if each nameserver lists or omits the broker group as its state requires. A nameserver that
+ * does not respond is ignored, since it cannot mislead a command. */
 static bool nameservers_agree(struct cli *cli, const struct topology_group *group)
 {
     bool agree = true;
@@ -239,8 +243,8 @@ static bool nameservers_agree(struct cli *cli, const struct topology_group *grou
     return agree;
 }
 
-/* Nodes act on the record a moment after it changes, and the next command finds broker groups at
- * the nameservers. */
+/* Waits until the nameservers reflect an added or retired broker group. Nodes act on the record
+ * with a short delay, and the user's next command looks groups up at the nameservers. */
 static void await_routes(struct cli *cli, const struct topology *topology,
                          const struct topology_operation *operation)
 {
@@ -342,7 +346,9 @@ enum cli_exit metadata_wait_without(struct cli *cli, int64_t node, const char *b
         usleep(member ? POLL_MS * 1000 : 0);
     }
     record_close(&record);
-    if (member) { // The broker groups are changed, which is all that earlier releases promised.
+    // This is only a warning unless a move timed out, because the node has left the broker groups,
+    // which is all that the command promised in earlier releases.
+    if (member) {
         return cli_fail(cli, moving && now_ms() >= deadline_ms ? CLI_UNREACHABLE : CLI_OK,
                         "node %lld is still in the metadata group; keep it running if you can, "
                         "and see `raftmq cluster status`",

@@ -56,7 +56,8 @@ static const char *address_of(const struct broker_data *group, size_t i, char *t
     return text;
 }
 
-/* The most telling reason: any response says more than silence, and a denial says most. */
+/* Picks the more informative of two statuses: any response outranks no response, and a denial
+ * outranks all others. */
 static enum status worse(enum status before, enum status now)
 {
     return before == STATUS_DENIED || now == STATUS_IO ? before : now;
@@ -128,7 +129,8 @@ static bool is_final(const struct cli_reply *reply)
            response_status(&reply->command) != STATUS_BUSY;
 }
 
-/* The node may be gone, or cut off from the metadata group. `turn` counts the attempts. */
+/* Switches the record to another broker, because the current one may be down or cut off from the
+ * metadata group. `turn` counts the attempts. */
 static void try_another_broker(const struct cli *cli, struct record *record, size_t turn)
 {
     struct cli quiet = *cli;
@@ -216,7 +218,8 @@ json_t *record_group_status(const struct record *record, const char *name)
     return NULL;
 }
 
-/* A node's copy of the topology is enough: the replicas name any further members. */
+/* Lists the metadata group's replicas from one node's copy of the topology. That copy may be stale,
+ * but the replicas themselves name any further members. */
 static void list_metadata_replicas(const struct topology *topology, struct named_group *found)
 {
     size_t count = 0;

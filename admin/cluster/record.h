@@ -1,5 +1,6 @@
-/* Reaching the cluster record. Any broker passes a request on to the metadata group, so operators
- * need no other port. Functions that return an enum cli_exit have reported any failure. */
+/* Sends requests to the cluster record. Any broker forwards them to the metadata group, so
+ * operators need no other port. Functions that return an enum cli_exit have reported any
+ * failure. */
 #ifndef ADMIN_CLUSTER_RECORD_H
 #define ADMIN_CLUSTER_RECORD_H
 
@@ -8,47 +9,52 @@
 
 #include <jansson.h>
 
-/* A zeroed record is empty. */
+/* The CLI's handle on a cluster record. A zeroed one is empty. */
 struct record {
-    struct topology *topology;    /* The latest that was received. */
-    json_t *status;               /* The response to RAFTMQ_CLUSTER_STATUS, after record_read(). */
-    char address[HOST_TEXT_SIZE]; /* The broker that responded last. */
+    struct topology *topology; /* The latest topology received. */
+    json_t *status;            /* The response to RAFTMQ_CLUSTER_STATUS, after record_read(). */
+    /* The address of the broker that responded last, which gets the next request. */
+    char address[HOST_TEXT_SIZE];
 };
 
 void record_close(struct record *record);
 
-/* Take the topology that the node at `address` has stored. Reports nothing.
- * Errors: STATUS_IO, no response; otherwise the reason why it gives none. */
+/* Opens the record with the topology that the node at `address` has stored. Reports nothing.
+ * Errors: STATUS_IO if the node does not respond; otherwise the reason why it returned no
+ * topology. */
 WARN_UNUSED enum status record_open_at(struct cli *cli, const char *address, struct record *record);
-/* The same, from the first replica of the group that has one. */
+/* Like record_open_at(), but tries each replica of `group` until one returns a topology. */
 enum status record_open_in(struct cli *cli, const struct broker_data *group, struct record *record);
 
-/* Find the record that has the broker group `via`, or the only one if that is NULL. Groups that are
- * configured separately can share nameservers and have a record each. CLI_NOT_FOUND: none. */
+/* Opens the record that contains the broker group `via`, or the only record if `via` is NULL.
+ * Separately configured groups can share nameservers and have a record each. Returns CLI_NOT_FOUND
+ * if there is no record. */
 enum cli_exit record_open(struct cli *cli, const char *via, struct record *record);
 
-/* Send a request that is safe to repeat. It is repeated through other brokers for up to
- * `patience_ms` while the metadata group is busy or has no leader. On CLI_OK the reply is a
- * success.
- */
+/* Sends a request that is safe to repeat. While the metadata group is busy or has no leader,
+ * retries through other brokers for up to `patience_ms`. On CLI_OK the reply is a success. */
 enum cli_exit record_call(struct cli *cli, struct record *record, const struct command *request,
                           uint64_t patience_ms, struct cli_reply *reply);
 
 /* Update status and topology from a response to RAFTMQ_CLUSTER_STATUS; false if it is malformed. */
 bool record_take_status(struct record *record, struct slice body);
-/* record_call() and record_take_status(). */
+/* Fetches the record's current status and topology from the metadata group, with the retries of
+ * record_call(). */
 enum cli_exit record_read(struct cli *cli, struct record *record, uint64_t patience_ms);
 
-/* Longer than an election and the wait of a new leader for the nodes' reports. */
+/* How long to retry a request to the record: longer than an election plus a new leader's wait for
+ * the nodes' reports. */
 enum { RECORD_PATIENCE_MS = 30000 };
 
-/* These borrow from record->status. */
-const char *record_wait_text(const struct record *record, uint32_t operation); /* Or "". */
-json_t *record_group_status(const struct record *record, const char *name);    /* Or NULL. */
+/* Returns text that says what the operation waits for, or "". It borrows from record->status. */
+const char *record_wait_text(const struct record *record, uint32_t operation);
+/* Returns a broker group's part of record->status, borrowed, or NULL if it has none. */
+json_t *record_group_status(const struct record *record, const char *name);
 
-/* A broker group by name, or the metadata group, which no nameserver lists. */
+/* A group that the user named: a broker group, or the metadata group, which no nameserver lists. */
 struct named_group {
-    const struct broker_data *group; /* Borrows from the rest. */
+    /* The group found. It points into the other members of this struct. */
+    const struct broker_data *group;
     struct brokers brokers;
     struct broker_data metadata;
     struct broker_address addresses[MEMBERS_MAX];
@@ -60,7 +66,7 @@ enum cli_exit named_group_find(struct cli *cli, const char *name, const char *vi
                                struct named_group *found);
 void named_group_close(struct named_group *found);
 
-/* For a command's flags. */
+/* The --via flag, for a command whose options struct has a member `via`. */
 #define RECORD_FLAG_VIA(options)                                                                   \
     {                                                                                              \
         5, "via", CLI_TEXT, "BROKER",                                                              \

@@ -7,7 +7,8 @@ static const struct column columns[] = {
     {"REPLICAS", "replicas"}, {"ADDRESS", "address"}, {"RACK", "rack"},
 };
 
-/* A new leader of the metadata group has not heard from every node yet. */
+/* Returns "up", "down", or "unknown" while a new leader of the metadata group is still waiting to
+ * hear from the nodes. */
 static const char *status_of(const struct record *record, json_int_t id)
 {
     size_t i;

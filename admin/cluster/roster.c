@@ -7,11 +7,14 @@
 #include "common/remoting/names.h"
 
 enum {
-    GLANCE_MS = 500,            /* Another replica knows the same as a silent one. */
-    HOLDERS_PATIENCE_MS = 3000, /* An election of the metadata group. */
+    /* A short timeout for the first attempt, since another replica can answer in place of a silent
+     * one. */
+    GLANCE_MS = 500,
+    HOLDERS_PATIENCE_MS = 3000, /* Long enough for an election in the metadata group. */
 };
 
-/* False: no response. *expected gets each name, with the cluster of the group that gave it. */
+/* Asks a replica for all broker groups of its cluster, and adds them to `expected` as {name:
+ * cluster}. Returns false if the replica did not respond. */
 static bool ask_replica(struct cli *cli, const struct broker_data *group, struct slice address,
                         json_t *expected)
 {
@@ -22,7 +25,8 @@ static bool ask_replica(struct cli *cli, const struct broker_data *group, struct
     command_init_request(&request, REQUEST_RAFTMQ_ROSTER, 1);
     bool responded = cli_call(cli, text, &request, &reply);
     if (responded && reply.command.code == RESPONSE_REQUEST_CODE_NOT_SUPPORTED) {
-        command_init_request(&request, REQUEST_RAFTMQ_STATUS, 1); // An earlier release.
+        // Earlier releases list the groups in their status instead.
+        command_init_request(&request, REQUEST_RAFTMQ_STATUS, 1);
         responded = cli_call(cli, text, &request, &reply);
     }
     int32_t code = responded ? reply.command.code : RESPONSE_SERVICE_NOT_AVAILABLE;
@@ -38,7 +42,8 @@ static bool ask_replica(struct cli *cli, const struct broker_data *group, struct
            code == RESPONSE_NO_PERMISSION;
 }
 
-/* One replica of each cluster is enough. False: none responded. */
+/* Asks one replica of each cluster for that cluster's broker groups. Returns false if no replica
+ * responded. */
 static bool ask_groups(struct cli *cli, const struct brokers *brokers, json_t *expected)
 {
     bool any = false;
@@ -91,7 +96,7 @@ static bool names(const json_t *list, struct slice name)
     return found;
 }
 
-/* Sets a member of `found` for each group that this record has. */
+/* A callback that adds an entry to `found` for each broker group in the record. */
 typedef void note_cb(const struct record *record, json_t *found);
 
 static void note_holders(const struct record *record, json_t *holders)

@@ -1,5 +1,6 @@
-/* What nameservers have forgotten: the broker groups of which no replica is up, and their topics.
- * These functions report nothing. */
+/* A nameserver forgets a broker group once all its replicas are down. These functions find such
+ * groups and their topics by asking the other brokers and the cluster record. They report
+ * nothing. */
 #ifndef ADMIN_CLUSTER_ROSTER_H
 #define ADMIN_CLUSTER_ROSTER_H
 
@@ -7,18 +8,22 @@
 
 #include <jansson.h>
 
-/* Append, without addresses, the groups that the registered ones expect and that are not there. */
+/* Appends to `brokers`, without addresses, each broker group that the registered groups know of but
+ * the nameserver does not list. */
 void roster_add_down(const struct cli *cli, struct brokers *brokers);
 
 enum holding { HOLDS_MAYBE, HOLDS_NOT, HOLDS };
 
-/* Ask the cluster record who has a topic. The caller frees the result. */
+/* Asks the cluster record which broker groups have a topic. Read the result with roster_holding();
+ * the caller frees it. */
 json_t *roster_holders(const struct cli *cli, const struct brokers *brokers, const char *topic);
-/* HOLDS_MAYBE for a group outside a record that could be read, and if `holders` is NULL. */
+/* Tells whether `group` has the topic. Returns HOLDS_MAYBE if no readable record contains the
+ * group, or if `holders` is NULL. */
 enum holding roster_holding(const json_t *holders, const struct broker_data *group);
 
-/* Ask it for a consumer group's settings. By broker group: their text, false if it has none, and
- * null or nothing if that is not known. The caller frees the result. */
+/* Asks the cluster record for a consumer group's settings. The result maps each broker group to the
+ * settings' text, to false if it has none, and to null or nothing if that is unknown. The caller
+ * frees the result. */
 json_t *roster_group_settings(const struct cli *cli, const struct brokers *brokers,
                               struct slice consumer_group);
 

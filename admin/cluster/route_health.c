@@ -8,7 +8,8 @@
 
 enum { REGISTER_MS = 3000, POLL_MS = 100, TIMEOUT_MS = 1000 };
 
-/* As in a migration, whose commands may be given the nameservers of both. */
+/* True if the nameserver lists only broker groups of another cluster. That happens in a migration,
+ * whose commands may be given the nameservers of both clusters. */
 static bool serves_another_cluster(const struct brokers *brokers, const json_t *groups)
 {
     bool ours = brokers->info.broker_count == 0;
@@ -19,7 +20,8 @@ static bool serves_another_cluster(const struct brokers *brokers, const json_t *
     return !ours;
 }
 
-/* Leaves those of which it lists no leader; none if it does not respond. */
+/* Keeps in `suspects` only the healthy groups for which this nameserver lists no leader. Clears
+ * `suspects` if the nameserver does not respond. */
 static void keep_unrouted(struct cli *cli, const char *nameserver, const json_t *groups,
                           json_t *suspects)
 {

@@ -1,4 +1,5 @@
-/* A nameserver ignores a leader whose term is below one that it remembers, and does not tell it. */
+/* Detects healthy broker groups that clients cannot find. A nameserver silently ignores a leader
+ * whose term is below one that it remembers. */
 #ifndef ADMIN_CLUSTER_ROUTE_HEALTH_H
 #define ADMIN_CLUSTER_ROUTE_HEALTH_H
 
@@ -6,9 +7,9 @@
 
 #include <jansson.h>
 
-/* Gives HEALTH_NO_ROUTE to each healthy group of groups_status() for which any nameserver lists
- * no leader, unless it lists only other groups. Blocks while a new leader may still register, for a
- * few seconds at most, and reports no error. */
+/* Marks a healthy group from groups_status() as HEALTH_NO_ROUTE if any nameserver lists no leader
+ * for it. Nameservers of other clusters are ignored. Blocks for up to a few seconds, in case a new
+ * leader is still registering. Reports no error. */
 void groups_check_routes(struct cli *cli, json_t *groups);
 
 #endif

@@ -34,7 +34,8 @@ void search_tell_cursor(struct cli *cli, bool late, const char *cursor, json_t *
     if (count > 0 && cli->json && cli->results == NULL) {
         json_object_set_new(json_array_get(rows, count - 1), "cursor", json_string(cursor));
     }
-    if (cli->err != NULL) { // cli_fail() would truncate the cursor of a large cluster.
+    // Print directly, because cli_fail() would truncate the long cursor of a large cluster.
+    if (cli->err != NULL) {
         fprintf(cli->err, "raftmq: %s; continue with --cursor %s\n",
                 late ? "the search ran out of time" : "more messages may match", cursor);
     }

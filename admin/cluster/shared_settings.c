@@ -7,7 +7,8 @@
 
 static bool is_per_node(const char *key)
 {
-    // `nodes` only seeds a group: afterwards the log holds the members.
+    // `nodes` may differ between nodes because it only seeds a new group; afterwards the Raft log
+    // holds the members.
     static const char *const names[] = {
         "nodeId",          "nodes",           "brokerId", "brokerName", "brokerRole",    "logLevel",
         "externalAddress", "tls.config.file", "rack",     "httpPort",   "grpcServerPort"};
@@ -27,7 +28,8 @@ json_t *shared_settings(struct slice text)
     struct config_line line;
     while (config_reader_next(&reader, &line)) {
         char *key = mem_copy_text(line.key);
-        bool joined = strcmp(key, "groups") == 0 && line.value.size == 0; // By `node init`.
+        // A node that joined through `node init` has an empty `groups`, which is not a difference.
+        bool joined = strcmp(key, "groups") == 0 && line.value.size == 0;
         if (!is_per_node(key) && !joined) {
             json_object_set_new(settings, key, json_slice(line.value));
         }

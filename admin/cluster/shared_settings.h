@@ -6,7 +6,8 @@
 
 #include <jansson.h>
 
-/* A new object with those of a GET_BROKER_CONFIG response. */
+/* Returns a new JSON object with the settings of a GET_BROKER_CONFIG response that should be equal
+ * on all nodes. */
 json_t *shared_settings(struct slice text);
 
 #endif

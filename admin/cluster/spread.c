@@ -7,7 +7,8 @@
 
 #include <unistd.h>
 
-/* The failure that took the broker group down may have taken the metadata group's leader too. */
+/* Requests to the record are retried, because the failure that took a broker group down may have
+ * taken the metadata group's leader too. */
 enum { ATTEMPTS = 10, RETRY_MS = 500 };
 
 static const struct {

@@ -10,7 +10,8 @@ static const json_t *members_of(const json_t *row)
     return json_object_get(json_object_get(row, "status"), "members");
 }
 
-/* What one replica says of another; NULL if it does not know it. */
+/* Returns the entry for the replica `other` in the member list that `row` reported, or NULL if
+ * there is none. */
 static const json_t *view_of(const json_t *row, const json_t *other)
 {
     size_t i;
@@ -50,7 +51,8 @@ bool replica_declines(const json_t *row, const json_t *leader)
     return json_is_true(json_object_get(view_of(leader, row), "draining"));
 }
 
-/* A connection outlasts its network by seconds, but a follower gives up its leader at once. */
+/* True if `from` is connected to `to`. A connection looks open for seconds after a network failure,
+ * so the leader counts as connected only if the follower still names it as leader. */
 static bool reaches(const json_t *from, const json_t *to, const json_t *leader)
 {
     const json_t *followed = json_object_get(json_object_get(to, "status"), "leaderId");
@@ -89,7 +91,8 @@ bool replica_misses_link(const json_t *rows, const json_t *row)
     return misses;
 }
 
-/* The voters that could acknowledge an entry, each once. */
+/* Collects the voters that could acknowledge an entry, without duplicates, and returns their
+ * number. */
 static size_t find_working(const json_t *rows, const json_t *leader,
                            const json_t *working[MEMBERS_MAX])
 {
@@ -107,7 +110,8 @@ static size_t find_working(const json_t *rows, const json_t *leader,
     return count;
 }
 
-/* links[i] has a bit for each voter that voter i is linked with. */
+/* Returns the fewest voter failures that leave no voter connected to a majority. links[i] has a bit
+ * for each voter that voter i is connected to. */
 static int fewest_fatal_failures(const unsigned *links, size_t count, int voters)
 {
     int fewest = (int)count;

@@ -14,7 +14,8 @@
 
 enum { ROUTE_POLLS = 60, ROUTE_POLL_US = 50 * 1000 };
 
-/* RocketMQ 4.9 tells only the configurations of all topics together. */
+/* Finds a topic's configuration in the table of all topics, because RocketMQ 4.9 has no request for
+ * a single topic. */
 static enum cli_exit config_in_table(struct cli *cli, const struct broker_data *group,
                                      struct slice topic, struct body *body,
                                      struct topic_config *config, bool *found)
@@ -135,7 +136,8 @@ struct topic_place *topic_places_find(const struct topic_places *places, const c
     return NULL;
 }
 
-/* Its queues as a nameserver lists them; false if it does not. */
+/* Sets *perm to the permissions that the topic's route shows for this broker group. Returns false
+ * if the route does not list the group. */
 static bool routed_at(struct cli *cli, const char *topic, const struct broker_data *broker,
                       int32_t *perm)
 {
@@ -157,7 +159,8 @@ bool topic_place_takes_messages(struct cli *cli, const char *topic, const struct
     if (place->state != PLACE_PRESENT || place->config.write_queues == 0) {
         return false;
     }
-    // Only the route tells of a retirement or of brokerPermission.
+    // Check the route too, because only the route reflects a group's retirement or its
+    // brokerPermission setting.
     int32_t perm = 0;
     perm = routed_at(cli, topic, place->broker, &perm) ? perm : PERM_WRITE;
     return (perm & place->config.perm & PERM_WRITE) != 0;
@@ -179,7 +182,8 @@ enum cli_exit topic_place_check_staying(struct cli *cli, const struct topic_plac
                     : CLI_OK;
 }
 
-/* A place that takes writes shows best what the topic is meant to be. */
+/* Ranks a broker group's topic configuration as a model to copy: 2 if it is writable, 1 if it is
+ * not, and 0 if the topic is absent or being withdrawn. */
 static int rank_of(const struct topic_place *place)
 {
     if (place->state != PLACE_PRESENT || topic_place_closed(place) ||
@@ -189,7 +193,8 @@ static int rank_of(const struct topic_place *place)
     return place->config.write_queues > 0 && (place->config.perm & PERM_WRITE) != 0 ? 2 : 1;
 }
 
-/* No route has the topic. That speaks only for a group whose leader is registered. */
+/* Before a topic without a route counts as new, checks the broker groups that did not respond. A
+ * missing route proves the topic absent only from groups whose leader is registered. */
 static enum cli_exit check_silent_holders(struct cli *cli, const struct topic_places *places)
 {
     json_t *holders = NULL;
@@ -279,7 +284,7 @@ enum cli_exit topic_write_flagged(struct cli *cli, const struct broker_data *bro
                slice_text(config->multi_tag ? "MULTI_TAG" : "SINGLE_TAG"));
     draft_number(&request, "topicSysFlag", config->sys_flag);
     draft_flag(&request, "order", config->order);
-    if (changes != NULL) { // Those that it does not name stay by themselves.
+    if (changes != NULL) { // The broker keeps any attribute that `changes` does not name.
         draft_text(&request, "attributes", slice_text(changes));
     }
     if (flag != NULL) {
@@ -314,7 +319,8 @@ enum cli_exit topic_copy(struct cli *cli, const struct topic_places *places,
     if (changes != NULL && changes[0] != 0) {
         buf_printf(&attributes, "%s%s", attributes.size == 0 ? "" : ",", changes);
     }
-    // Consumer groups first: a consumer that finds the topic would create its group with defaults.
+    // Copy the consumer groups before the topic. Otherwise a consumer that finds the topic would
+    // create its group with default settings.
     enum cli_exit code = CLI_OK;
     group_copies_init(&copies, places->topic);
     for (size_t i = 0; code == CLI_OK && i < places->count; i++) {
@@ -327,7 +333,8 @@ enum cli_exit topic_copy(struct cli *cli, const struct topic_places *places,
     if (code == CLI_OK) {
         code = topic_write(cli, target, config, attributes.size > 0 ? buf_text(&attributes) : NULL);
     }
-    if (code == CLI_OK && !cli->dry_run) { // A mode needs the topic.
+    // A dry run has not created the topic, so setting a request mode would fail.
+    if (code == CLI_OK && !cli->dry_run) {
         code = group_copies_write_modes(cli, &copies, target);
     }
     group_copies_close(&copies);
@@ -335,8 +342,9 @@ enum cli_exit topic_copy(struct cli *cli, const struct topic_places *places,
     return code;
 }
 
-/* Apache's and released nameservers cannot drop one broker group from a route, and go on listing
- * what it registered last. Clients ignore an entry without permissions. */
+/* Clears the topic's permissions in this broker group and waits for the route to show that, so that
+ * clients ignore the entry. Apache's and older raftmq nameservers cannot drop one group from a
+ * route, and keep listing its last registration. */
 static enum cli_exit bar_in_routes(struct cli *cli, const struct topic_place *place,
                                    const char *topic)
 {

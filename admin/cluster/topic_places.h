@@ -1,4 +1,4 @@
-/* Where a topic is, and putting it on a broker group or taking it off one.
+/* Finds the broker groups that have a topic, and adds the topic to a group or removes it from one.
  * Functions that return an enum cli_exit have reported any failure. */
 #ifndef ADMIN_CLUSTER_TOPIC_PLACES_H
 #define ADMIN_CLUSTER_TOPIC_PLACES_H
@@ -8,54 +8,61 @@
 
 enum place_state { PLACE_UNKNOWN, PLACE_ABSENT, PLACE_PRESENT };
 
-/* A topic in one broker group. */
+/* The state and configuration of a topic in one broker group. */
 struct topic_place {
     const struct broker_data *broker;
     enum place_state state;
-    enum holding holding;       /* The record's word, if the broker group is down. */
-    struct topic_config config; /* If present; borrows from body. */
-    bool drains;                /* The broker group keeps removed queues readable. */
+    /* Whether the cluster record says that the broker group has the topic. Used if the group is
+     * down. */
+    enum holding holding;
+    /* The topic's configuration if `state` is PLACE_PRESENT. Borrows from `body`. */
+    struct topic_config config;
+    bool drains; /* The broker group supports draining: it keeps removed queues readable. */
     struct body body;
 };
 
-/* Ask place->broker anew. The topic's name must outlive the place. */
+/* Reads the topic's current state from place->broker. The topic's name must outlive `place`. */
 enum cli_exit topic_place_read(struct cli *cli, const char *topic, struct topic_place *place);
 
-/* It has no queues there, because it is being withdrawn. */
+/* True if the topic exists in this broker group but has no queues, because it is being withdrawn
+ * from the group. */
 static inline bool topic_place_closed(const struct topic_place *place)
 {
     return place->state == PLACE_PRESENT && place->config.read_queues == 0 &&
            place->config.write_queues == 0;
 }
 
-/* Do its configuration and its route let producers send there? */
+/* True if both the topic's configuration and its route let producers send to this broker group. */
 bool topic_place_takes_messages(struct cli *cli, const char *topic,
                                 const struct topic_place *place);
-/* Fails if its broker group is being retired. Passes without a record or the right to read it. */
+/* Fails if the place's broker group is being retired. Passes if there is no cluster record, or no
+ * right to read it. */
 enum cli_exit topic_place_check_staying(struct cli *cli, const struct topic_place *place);
 
 struct topic_places {
     const char *topic;
     const char *only; /* The --broker option; borrowed. */
-    bool creates;     /* Set by a caller that creates the topic if it is new. */
+    bool creates;     /* Set by a caller that will create the topic if it does not exist. */
     struct brokers brokers;
     size_t count;
-    struct topic_place *places; /* One for each broker group, by name. */
+    struct topic_place *places; /* The topic's state in each broker group, sorted by group name. */
 };
 
-/* List the broker groups, none of them asked yet, and check `broker` (NULL: none is named). Always
- * end with topic_places_close(). */
+/* Lists the broker groups without asking them about the topic yet, and checks that `broker` is one
+ * of them unless it is NULL. Always end with topic_places_close(). */
 enum cli_exit topic_places_open(struct cli *cli, const char *topic, const char *broker,
                                 struct topic_places *places);
 void topic_places_close(struct topic_places *places);
-/* Ask those that are unknown, without reporting: one that fails stays unknown. */
+/* Reads the topic from each broker group whose state is PLACE_UNKNOWN. A group that fails stays
+ * unknown, and nothing is reported. */
 void topic_places_survey(struct cli *cli, struct topic_places *places);
 /* NULL if there is no such broker group. */
 struct topic_place *topic_places_find(const struct topic_places *places, const char *broker);
 
-/* After a survey: the place whose configuration a further broker group gets, NULL if the topic is
- * new. Fails if the route or the record has the topic only on broker groups that did not respond,
- * or as tell_maybe_there() does if `creates` is set and nobody can tell. */
+/* After topic_places_survey(), picks the configuration to copy to a further broker group. *model is
+ * NULL if the topic is new. Fails if the route or the cluster record shows the topic only on groups
+ * that did not respond. If `creates` is set and a silent group may have the topic, the result is
+ * that of tell_maybe_there(). */
 enum cli_exit topic_places_model(struct cli *cli, const struct topic_places *places,
                                  const struct topic_place **model);
 
@@ -73,22 +80,26 @@ enum cli_exit topic_places_model(struct cli *cli, const struct topic_places *pla
 
 /* May producers choose this topic's queues by an ordering key? */
 bool topic_may_have_keys(const struct topic_config *config);
-/* Empty if it is not set. */
+/* Returns the value of a topic attribute, or an empty slice if it is not set. */
 struct slice topic_attribute(const struct topic_config *config, const char *name);
 
-/* Write all of `config` but its attributes, and make those `changes` (NULL: none) to them. */
+/* Creates or updates the topic with `config`, except for its attributes. `changes` lists attribute
+ * changes, or is NULL for none. */
 enum cli_exit topic_write(struct cli *cli, const struct broker_data *broker,
                           const struct topic_config *config, const char *changes);
-/* The same, with the request field `flag` set (NULL: none). */
+/* Like topic_write(), but also sets the request field named `flag` to true, unless `flag` is
+ * NULL. */
 enum cli_exit topic_write_flagged(struct cli *cli, const struct broker_data *broker,
                                   const struct topic_config *config, const char *changes,
                                   const char *flag);
 
-/* Warns of what a further broker group means for the topic, if that is idempotent. */
+/* For an idempotent topic, warns that adding a broker group does not change its homes, the groups
+ * that deduplicate its keys. */
 void topic_tell_homes_stay(struct cli *cli, const char *topic, const struct topic_config *config);
 
-/* Put the topic on a further broker group, with the attributes of `config` and then `changes`.
- * Its consumer groups' settings and request modes come along from the other places. */
+/* Creates the topic on a further broker group, with the attributes of `config` and then `changes`.
+ * Also copies its consumer groups' settings and request modes from the broker groups that have
+ * it. */
 enum cli_exit topic_copy(struct cli *cli, const struct topic_places *places,
                          const struct broker_data *target, const struct topic_config *config,
                          const char *changes);

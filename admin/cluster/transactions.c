@@ -7,7 +7,8 @@
 
 enum { PAGE_SIZE = 200 };
 
-/* Add what people want to read: the name, and times as durations. */
+/* Adds the fields for display: the broker group, the id, and the age and next check as readable
+ * durations. */
 static void decorate(json_t *transaction, struct slice broker)
 {
     json_object_set_new(transaction, "broker", json_slice(broker));
@@ -30,7 +31,8 @@ static void decorate(json_t *transaction, struct slice broker)
     }
 }
 
-/* Send a request about transactions; the object in its answer (a new reference), or NULL. */
+/* Sends a request about transactions. Returns a new reference to the response's JSON object, or
+ * NULL. */
 static json_t *call(struct cli *cli, const struct broker_data *broker,
                     const struct command *request, enum cli_exit *code)
 {
@@ -47,7 +49,8 @@ static json_t *call(struct cli *cli, const struct broker_data *broker,
     }
     json_t *page = json_object_get(answer, "transactions");
     for (size_t i = 0; cli->hides_messages && i < json_array_size(page); i++) {
-        json_object_del(json_array_get(page, i), "keys"); // They are part of the message.
+        // Keys are message content, which this user may not see.
+        json_object_del(json_array_get(page, i), "keys");
     }
     cli_reply_close(&reply);
     return answer;
@@ -96,7 +99,8 @@ enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
                 left--;
             }
         }
-        json_int_t passed = json_member_number(answer, "after"); // Beyond what the broker left out.
+        // The broker's own cursor also skips the transactions that it left out of the page.
+        json_int_t passed = json_member_number(answer, "after");
         more = json_is_true(json_object_get(answer, "more")) &&
                (json_array_size(page) > 0 || (passed > 0 && passed > after));
         after = passed > after ? passed : after;
@@ -119,7 +123,8 @@ enum cli_exit txn_read(struct cli *cli, const struct broker_data *broker, int64_
     enum cli_exit code;
     draft_init_json(&request, REQUEST_RAFTMQ_TXN_SHOW, 1);
     draft_number(&request, "position", position);
-    json_t *answer = call(cli, broker, &request.command, &code); // A list of one.
+    // The response is a list with one transaction.
+    json_t *answer = call(cli, broker, &request.command, &code);
     json_t *found = json_array_get(json_object_get(answer, "transactions"), 0);
     *transaction = json_is_object(found) ? json_incref(found) : NULL;
     if (*transaction != NULL) {
@@ -165,7 +170,8 @@ enum cli_exit txn_decide(struct cli *cli, const struct broker_data *broker, int6
     json_t *answer = call(cli, broker, &request.command, &code);
     *outcome = code == CLI_OK ? outcome_of(cli, broker, position, action, answer) : NULL;
     json_decref(answer);
-    if (code == CLI_FAILED) { // A broker rejects an unknown one as it rejects a decided one.
+    // A broker rejects an unknown transaction and a decided one alike, so read it to tell which.
+    if (code == CLI_FAILED) {
         struct cli quiet = *cli;
         quiet.err = NULL;
         code = txn_read(&quiet, broker, position, &answer) == CLI_NOT_FOUND ? CLI_NOT_FOUND : code;

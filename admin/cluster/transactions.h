@@ -1,5 +1,5 @@
-/* Reading and deciding the transactions of a broker group. A transaction is the broker's object
- * with "broker", "id" (BROKER:POSITION), "age" and "next". Failures are reported. */
+/* Lists, reads and decides the transactions of a broker group. Each transaction is the broker's
+ * JSON object plus "broker", "id" (BROKER:POSITION), "age" and "next". Failures are reported. */
 #ifndef ADMIN_CLUSTER_TRANSACTIONS_H
 #define ADMIN_CLUSTER_TRANSACTIONS_H
 
@@ -7,24 +7,26 @@
 
 #include <jansson.h>
 
-/* NULL and 0: any. */
+/* Filters for txn_list(). A filter that is NULL or 0 matches any transaction. */
 struct txn_selection {
-    const char *state; /* Required. */
+    const char *state; /* The state of the transactions to list. Must not be NULL. */
     const char *producer_group;
     const char *topic;
-    const char *key; /* One of its message's keys, its message id, or its transaction id. */
+    /* Matches one of the half message's keys, its message id, or its transaction id. */
+    const char *key;
     int64_t before_ms;
     int64_t max;
 };
 
-/* Append the selected ones, oldest first. */
+/* Appends the selected transactions to `rows`, oldest first. */
 enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
                        const struct txn_selection *selection, json_t *rows);
-/* *transaction is new, or NULL after a failure. */
+/* Sets *transaction to a new object for the half message at `position`, or to NULL after a
+ * failure. */
 enum cli_exit txn_read(struct cli *cli, const struct broker_data *broker, int64_t position,
                        json_t **transaction);
-/* `action` is commit, rollback, recheck, resend or dismiss. *outcome is new, or NULL after a
- * failure; its "result" says what happened. */
+/* Applies an operator's decision: `action` is commit, rollback, recheck, resend or dismiss. Sets
+ * *outcome to a new object whose "result" says what happened, or to NULL after a failure. */
 enum cli_exit txn_decide(struct cli *cli, const struct broker_data *broker, int64_t position,
                          const char *action, bool force, json_t **outcome);
 

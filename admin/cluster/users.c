@@ -39,7 +39,7 @@ enum cli_exit credentials_write(struct cli *cli, const char *path, const char *u
                                 const char *secret)
 {
     struct buf text = {0};
-    // Valid as YAML too, so that it can serve as mqadmin's tools.yml.
+    // The file is also valid YAML, so that it can serve as mqadmin's tools.yml.
     buf_put_text(&text, "accessKey: ");
     json_put_string(&text, slice_text(user));
     buf_put_text(&text, "\nsecretKey: ");
@@ -80,7 +80,8 @@ void policies_sort(json_t *policies)
     }
 }
 
-/* `copies` maps the text of each distinct record to that record with its groups. */
+/* Merges one broker group's users into `copies`, which maps the JSON text of each distinct user to
+ * that user and the groups that hold it. */
 static void merge(json_t *copies, json_t *users, struct slice group)
 {
     for (void *at = json_object_iter(users); at != NULL; at = json_object_iter_next(users, at)) {
@@ -152,7 +153,8 @@ enum cli_exit users_change(struct cli *cli, const char *only, struct command *re
     struct fan_out fan;
     json_t *rows = json_array();
     fan_open(cli, &fan, only);
-    for (size_t i = 0; i < fan.count; i++) { // A group that is down gets a row too.
+    // Not FAN_OUT, so that a broker group that is down gets a row too.
+    for (size_t i = 0; i < fan.count; i++) {
         const struct broker_data *group = fan.groups[i];
         enum cli_exit result = users_send(cli, group, request, body);
         const char *failure = result == CLI_UNREACHABLE ? "unreachable" : "rejected";

@@ -1,4 +1,5 @@
-/* raftmq acl: the policies of replicated users. Brokers validate them. */
+/* raftmq acl: lists and changes the access policies of replicated users. The brokers validate the
+ * policies. */
 #include "admin/cluster/fan_out.h"
 #include "admin/cluster/users.h"
 #include "admin/format/output.h"
@@ -12,7 +13,9 @@
 
 enum {
     ARGUMENTS_MAX = 1024,
-    PROBE_MS = 1000, /* A silent group must not hold up a deny in the others. */
+    /* A short timeout for the preliminary check, so that a silent broker group does not delay a
+     * deny in the other groups. */
+    PROBE_MS = 1000,
 };
 
 struct acl_options {
@@ -76,7 +79,8 @@ static void add_rows(const struct cli *cli, const json_t *user, json_t *rows)
     }
 }
 
-/* Appends the entries of a user, or of all if `name` is NULL. */
+/* Appends the policy entries of the user `name` to `rows`, or those of all users if `name` is
+ * NULL. */
 static enum cli_exit read_rows(struct cli *cli, const char *broker, const char *name, json_t *rows)
 {
     json_t *users;
@@ -93,7 +97,7 @@ static enum cli_exit read_rows(struct cli *cli, const char *broker, const char *
     return code == CLI_OK && !found ? cli_fail(cli, CLI_NOT_FOUND, "no such user: %s", name) : code;
 }
 
-/* Brokers take a resource's type in any case. */
+/* Compares two resources as brokers do: the type before the colon is case-insensitive. */
 static bool same_resource(const char *a, const char *b)
 {
     size_t type = strcspn(a, ":");
@@ -115,7 +119,7 @@ static void keep_named(json_t *rows, const struct acl_options *options, char **r
     }
 }
 
-/* Takes rows. */
+/* Takes ownership of `rows`. */
 static void print_rows(struct cli *cli, json_t *rows)
 {
     output_sort(rows, columns, 4);
@@ -133,8 +137,8 @@ static enum cli_exit run_list(struct cli *cli, const void *opaque, char **argume
 
 /* --- Changing ----------------------------------------------------------------------------- */
 
-/* `plans` maps each distinct response to a user with those policies, and the groups that gave it.
- */
+/* Records one broker group's response to a dry run. `plans` maps each distinct set of resulting
+ * policies to a user object with those policies and the groups that returned them. */
 static void note_plan(json_t *plans, const char *name, struct slice group, struct slice body)
 {
     json_t *policies = json_parse(body);
@@ -154,7 +158,8 @@ static void note_plan(json_t *plans, const char *name, struct slice group, struc
     json_decref(policies);
 }
 
-/* Has each group rehearse the change, and appends the entries that the user would then have. */
+/* Sends the change to each broker group as a dry run, and appends to `rows` the policy entries that
+ * the user would then have. */
 static enum cli_exit rehearse(struct cli *cli, const char *broker, const char *name,
                               const struct command *request, json_t *rows)
 {
@@ -193,7 +198,7 @@ static bool has_word(const json_t *words, const char *word)
     return found;
 }
 
-/* Does an entry name all the actions and addresses of an earlier one? */
+/* True if `entry` names all the actions and source addresses of the `earlier` policy entry. */
 static bool covers(const json_t *entry, const json_t *earlier)
 {
     const json_t *named = json_object_get(entry, "actions");
@@ -207,15 +212,16 @@ static bool covers(const json_t *entry, const json_t *earlier)
     return covered;
 }
 
-/* Appends a user's entries if the group's leader keeps only one for each resource, as Apache and
- * releases before 0.4 do. A failure is left for the change to report. */
+/* Appends a user's policy entries to `rows` if the group's leader would replace them with a new
+ * entry for the same resource, as Apache and releases before 0.4 do. Failures are ignored; the
+ * change itself will report them. */
 static void read_replaceable(const struct cli *cli, const struct broker_data *group,
                              struct slice subject, json_t *rows)
 {
     struct cli quiet = cli_quiet(cli);
     struct command request;
     struct cli_reply reply = {0};
-    quiet.json = true; // For rows with arrays.
+    quiet.json = true; // In JSON mode, add_rows() keeps actions and sources as arrays.
     quiet.timeout_ms = cli->timeout_ms < PROBE_MS ? cli->timeout_ms : PROBE_MS;
     command_init_request(&request, REQUEST_RAFTMQ_ROSTER, 1);
     bool replaces = call_leader(&quiet, group, &request, &reply) == CLI_OK &&
@@ -230,7 +236,8 @@ static void read_replaceable(const struct cli *cli, const struct broker_data *gr
     cli_reply_close(&reply);
 }
 
-/* `entry` stands for all new entries, which differ only in their resources. */
+/* Fails if a new entry would replace a broader deny on a broker that keeps one entry per resource.
+ * `entry` stands for all new entries, which differ only in their resources. */
 static enum cli_exit check_denies_stay(struct cli *cli, const struct acl_options *options,
                                        char **resources, struct slice subject, const json_t *entry)
 {

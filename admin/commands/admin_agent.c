@@ -1,4 +1,5 @@
-/* raftmq agent: its options, and its life as a process. */
+/* raftmq agent: parses the agent's options, opens its ports, and runs it until a signal stops
+ * it. */
 #include "admin/agent/groups.h"
 #include "admin/agent/grpc_relay.h"
 #include "admin/agent/metrics.h"
@@ -36,9 +37,10 @@ struct process {
     struct log log;
     struct agent_options options;
     struct host grpc_listen;
-    struct host http_listen; /* Port 0: none. */
+    struct host http_listen; /* The address for metrics and health checks. Port 0 disables them. */
     struct agent agent;
-    struct grpc_relay relay; /* Open if its agent is set. */
+    /* The relay for gRPC clients. It is open only if relay.agent is set. */
+    struct grpc_relay relay;
     struct agent_metrics metrics;
     uv_signal_t signals[2];
     uv_timer_t drain;
@@ -50,7 +52,7 @@ struct process {
 static bool read_host(struct cli *cli, const char *flag, struct slice text, uint32_t port,
                       struct host *host)
 {
-    // A number alone is a port that lacks its host, and no name.
+    // Reject a bare number: it is a port without a host, and not a host name.
     bool named = strspn((const char *)text.data, "0123456789") < text.size;
     if (named &&
         (host_parse(text, host) == STATUS_OK || host_parse_name(text, port, host) == STATUS_OK) &&

@@ -22,7 +22,8 @@ void archive_tools_install(const struct archive_tools *tools)
     installed = tools;
 }
 
-/* Returns only if it fails. */
+/* Replaces this process with raftmq-broker, which runs the same command line. Returns only if that
+ * fails. */
 static enum cli_exit hand_over(struct cli *cli)
 {
     static char option[] = ARCHIVE_TOOL_OPTION;

@@ -5,10 +5,12 @@
 
 #include "admin/cli.h"
 
-/* As the first argument of raftmq-broker: the rest is a command line of raftmq. */
+/* When this is raftmq-broker's first argument, that program runs the remaining arguments as a
+ * raftmq command line. */
 #define ARCHIVE_TOOL_OPTION "--archive-tool"
 
-/* Of all those commands; NULL or false where a command has no such flag. */
+/* The options of all commands that read the archive. A member is NULL or false if the command has
+ * no such flag. */
 struct archive_tool_options {
     const char *config;
     const char *output;
@@ -37,14 +39,16 @@ struct archive_tools {
     archive_tool *restore_topic;
 };
 
-/* One of these is called once, before cli_main(). Both borrow their argument for good. */
+/* A program calls one of these once, before cli_main(): raftmq hands archive commands over to
+ * raftmq-broker, which installs the tools that run them. The argument must stay valid until the
+ * process exits. */
 void archive_tools_hand_over(char **argv);
 void archive_tools_install(const struct archive_tools *tools);
 
 enum cli_exit run_backup_status(struct cli *cli, const void *options, char **arguments);
 
-/* Every replica's "archive" of its status, with its "group", in a new array. Failures are reported.
- */
+/* Sets *backups to a new array with the "archive" object from every replica's status, each with its
+ * "group" added. Failures are reported. */
 enum cli_exit running_backups(struct cli *cli, struct json_t **backups);
 
 struct backup_status_options {

@@ -1,4 +1,5 @@
-/* raftmq backup status: what each group's leader knows of its backup. */
+/* raftmq backup status: shows how far each broker group is archived, and checks that all its
+ * replicas see the same archive. */
 #include "admin/cluster/record.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/commands/admin_backup.h"
@@ -48,7 +49,8 @@ static const char *health_of(const json_t *status)
     if (!json_is_true(json_object_get(archive, "restorable"))) {
         return "no checkpoint yet";
     }
-    const json_t *checked = json_object_get(archive, "checkedTime"); // Release 0.3 has none.
+    // Release 0.3 omits this field.
+    const json_t *checked = json_object_get(archive, "checkedTime");
     return checked != NULL && json_integer_value(checked) == 0 ? unchecked : health;
 }
 
@@ -63,14 +65,16 @@ static bool lacks_first_key(const json_t *archive, const json_t *other)
     return !found;
 }
 
-/* Any replica may lead next, and must then continue the backup and read what the others wrote. */
+/* Marks the row "nodes differ" if a replica has no archive or lacks another's encryption key. Any
+ * replica may lead next, and must then continue the backup and read the other replicas' uploads. */
 static void check_replicas(const json_t *group, json_t *row)
 {
     const json_t *replicas = json_object_get(group, "replicas");
     for (size_t i = 0; i < json_array_size(replicas); i++) {
         const json_t *status = json_object_get(json_array_get(replicas, i), "status");
         const json_t *archive = json_object_get(status, "archive");
-        // A replica that is down, or has not opened its data, says nothing about its archive.
+        // Skip a replica that is down or has not opened its data, because its status says nothing
+        // about its archive.
         bool open = json_object_get(status, "featureLevel") != NULL;
         for (size_t k = 0; open && k < json_array_size(replicas); k++) {
             const json_t *other = json_object_get(json_array_get(replicas, k), "status");
@@ -88,7 +92,8 @@ static void check_replicas(const json_t *group, json_t *row)
     }
 }
 
-/* Did this replica follow at feature level 4, and take the request? */
+/* True if this replica accepted the request to check its archive, at feature level 4 or higher and
+ * in the same term as now. */
 static bool was_asked(const json_t *before, const json_t *status)
 {
     const json_t *replicas = json_object_get(before, "replicas");
@@ -105,8 +110,9 @@ static bool was_asked(const json_t *before, const json_t *status)
     return found;
 }
 
-/* Paths and endpoints may differ between nodes. What counts is that each finds the statement that
- * the leader had made before they were asked. */
+/* Checks that all replicas reach the same archive. Paths and endpoints may differ between nodes, so
+ * the test is that each follower sees the upload that the leader had completed before the check
+ * began. */
 static void check_places(const json_t *group, const json_t *before, json_t *row)
 {
     const json_t *stated = json_object_get(leader_status(before), "archive");
@@ -118,7 +124,7 @@ static void check_places(const json_t *group, const json_t *before, json_t *row)
         bool silent = json_is_true(json_object_get(archive, "checking"));
         json_int_t node = json_member_number(status, "memberId");
         if (json_object_get(archive, "seenTime") == NULL) {
-            continue; // It leads, or is down.
+            continue; // This replica is the leader, or is down.
         }
         if (json_member_number(stated, "completeTime") == 0 || !was_asked(before, status) ||
             !json_equal(json_object_get(archive, "backup"), json_object_get(stated, "backup"))) {
@@ -142,7 +148,8 @@ static void check_places(const json_t *group, const json_t *before, json_t *row)
     }
 }
 
-/* `before` is NULL if the replicas were not asked to look. */
+/* Builds a broker group's row. `before` is the group's status from before its replicas were asked
+ * to check their archive, or NULL if they were not asked. */
 static json_t *row_of(const json_t *group, const json_t *before)
 {
     const json_t *status = leader_status(group);
@@ -165,7 +172,8 @@ static json_t *row_of(const json_t *group, const json_t *before)
     return row;
 }
 
-/* A cluster without a record has no metadata group, so not finding one is no failure. */
+/* Appends the metadata group's status to `groups`. A cluster without a record has no metadata
+ * group, so its absence is not an error. */
 static void add_metadata(struct cli *cli, const char *via, json_t *groups)
 {
     struct named_group found;
@@ -180,7 +188,8 @@ static void add_metadata(struct cli *cli, const char *via, json_t *groups)
     named_group_close(&found);
 }
 
-/* *groups: group_status() of all, with the metadata group; NULL after a failure. */
+/* Sets *groups to the group_status() of every broker group and of the metadata group, or to NULL
+ * after a failure. */
 static enum cli_exit ask_groups(struct cli *cli, const char *via, json_t **groups)
 {
     struct brokers brokers = {0};
@@ -224,8 +233,8 @@ enum cli_exit running_backups(struct cli *cli, json_t **backups)
     return code;
 }
 
-/* Returns how many replicas are looking at their archive. With a `cli`, it first asks all to, and
- * notes in each whether it has agreed. */
+/* Returns how many replicas are checking their archive. Unless `cli` is NULL, first asks every
+ * replica to start a check, and marks each one that accepts as "asked". */
 static size_t count_checking(struct cli *cli, const json_t *groups)
 {
     struct cli_reply reply = {0};
@@ -252,8 +261,9 @@ static size_t count_checking(struct cli *cli, const json_t *groups)
     return count;
 }
 
-/* Leaders compare the archive with their state only every few minutes, so they are asked to do it
- * now. The console polls, and takes their last result. *groups is as `before`, but later. */
+/* Asks the replicas to check their archive now, which leaders otherwise do only every few minutes,
+ * and waits for the results. Sets *groups to a newer version of the statuses in `before`. The
+ * console polls, so it takes the last results without asking. */
 static enum cli_exit await_checks(struct cli *cli, const char *via, json_t *before, json_t **groups)
 {
     struct cli quiet = cli_quiet(cli);
@@ -264,7 +274,8 @@ static enum cli_exit await_checks(struct cli *cli, const char *via, json_t *befo
         usleep(POLL_MS * 1000);
         json_decref(*groups);
         if (ask_groups(&quiet, via, groups) != CLI_OK) {
-            return ask_groups(cli, via, groups); // It says why not.
+            // Repeat the request with reporting on, so that the user sees why it fails.
+            return ask_groups(cli, via, groups);
         }
         waiting =
             count_checking(NULL, *groups) > 0 && clock_monotonic_ms(clock_system()) < until_ms;
@@ -283,7 +294,7 @@ static const json_t *same_group(const json_t *groups, const json_t *group)
     return NULL;
 }
 
-/* Appends a row for each group. */
+/* Appends a row with the backup status of each broker group to `rows`. */
 static enum cli_exit check_groups(struct cli *cli, const char *via, json_t *rows)
 {
     json_t *before;
@@ -316,7 +327,8 @@ enum cli_exit run_backup_status(struct cli *cli, const void *options, char **arg
     json_t *rows = json_array();
     enum cli_exit code = check_groups(cli, via, rows);
     (void)arguments;
-    // After an election or a node's start, the next round can tell.
+    // Retry while a group is unchecked: just after an election or a node's start, only a later
+    // round can judge its backup.
     while (code == CLI_OK && cli->on_behalf == NULL && has_unchecked(rows) &&
            clock_monotonic_ms(clock_system()) < until_ms) {
         usleep(POLL_MS * 1000);

@@ -1,4 +1,5 @@
-/* raftmq broker-group: which broker groups there are, and where their replicas run. */
+/* raftmq broker-group: lists, adds, retires and recovers broker groups, and moves their
+ * replicas. */
 #include "admin/cluster/operations.h"
 #include "admin/commands/admin_recover.h"
 #include "admin/format/output.h"
@@ -90,7 +91,8 @@ static enum cli_exit change_group(struct cli *cli, const char *action,
     return change_run(cli, &request);
 }
 
-/* Nameservers keep one entry for a name, whatever the cluster, and the record does not see them. */
+/* Fails if the nameservers list a broker group of this name in another cluster. They keep one entry
+ * per name across all clusters, and the cluster record cannot check that itself. */
 static enum cli_exit check_not_foreign(struct cli *cli, const char *via, const char *name)
 {
     struct brokers brokers;

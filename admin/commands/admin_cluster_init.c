@@ -30,8 +30,8 @@ struct init_options {
     const char *directory;
     const char *cluster;
     const char *data;
-    int64_t groups;   /* 0: one per host. */
-    int64_t replicas; /* 0, as for the next: the default. */
+    int64_t groups;   /* The number of broker groups, or 0 for one per host. */
+    int64_t replicas; /* `replicas` and `nameservers` are 0 for their defaults. */
     int64_t nameservers;
     bool insecure;
 };
@@ -57,7 +57,8 @@ static void put_host(struct host host, uint32_t port, struct buf *out)
     host_format(host, out);
 }
 
-/* broker-a to broker-z, then broker-aa. */
+/* Writes one item of the `groups` setting. Names run from broker-a to broker-z, then from
+ * broker-aa. The node ids follow unless the group is on every host. */
 static void put_group(const struct plan *plan, size_t index, struct buf *out)
 {
     buf_put_text(out, "broker-");
@@ -140,7 +141,7 @@ static const struct {
     void (*put)(const struct plan *plan, size_t self, struct buf *out);
 } files[] = {{"broker.conf", put_broker}, {"namesrv.conf", put_nameserver}};
 
-/* HOST or HOST@RACK. */
+/* Adds a host to the plan from an argument of the form HOST or HOST@RACK. */
 static enum cli_exit read_host(struct cli *cli, const char *argument, struct plan *plan)
 {
     char path[PATH_MAX];

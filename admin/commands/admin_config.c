@@ -1,4 +1,4 @@
-/* raftmq config list|get|set|unset. */
+/* raftmq config: shows the brokers' settings, and changes them at run time. */
 #include "admin/cluster/copied_change.h"
 #include "admin/format/output.h"
 #include "common/base/config_syntax.h"
@@ -15,16 +15,17 @@ struct config_options {
     bool all;
 };
 
-/* One request to each chosen broker group, and what the responses say. */
+/* A request that goes to each chosen broker group, and the rows collected from the responses. */
 struct survey {
     struct cli *cli;
     const struct config_options *options;
     struct command request;
-    json_t *keys; /* Those to show, as an object's keys. Empty: as the options say. */
+    /* A JSON object whose keys are the settings to show. If it is empty, the options decide. */
+    json_t *keys;
     json_t *rows;
 };
 
-/* The last one is shown only by a dry run. */
+/* Only a dry run shows the last column. */
 static const struct column columns[] = {{"KEY", "key"},
                                         {"BROKER", "broker"},
                                         {"VALUE", "value"},
@@ -50,7 +51,7 @@ static void init_listing(struct command *request)
     command_add(request, FIELD_SETTINGS, slice_text("sources"));
 }
 
-/* The caller frees *listed. */
+/* Sends `request` and parses the list of settings in the response. The caller frees *listed. */
 static enum cli_exit read_listing(struct cli *cli, const struct broker_data *broker,
                                   const struct command *request, json_t **listed)
 {
@@ -66,8 +67,8 @@ static enum cli_exit read_listing(struct cli *cli, const struct broker_data *bro
     return code;
 }
 
-/* Replaces what any replica has listed. Without a leader that stays, since it helps in an outage.
- */
+/* Replaces *listed, which any replica may have returned, with the leader's settings. Without a
+ * leader the old list is kept, because possibly stale values still help in an outage. */
 static enum cli_exit read_from_leader(struct cli *cli, const struct broker_data *broker,
                                       json_t **listed)
 {
@@ -98,7 +99,8 @@ static enum cli_exit ask_group(struct survey *survey, const struct broker_data *
     if (code == CLI_OK && survey->request.code == REQUEST_GET_BROKER_CONFIG) {
         code = read_from_leader(cli, broker, &listed);
     }
-    if (code == CLI_OK && listed == NULL) { // Release 0.3 cannot tell the result.
+    // Release 0.3 cannot rehearse a change, so show the present values.
+    if (code == CLI_OK && listed == NULL) {
         listed = json_incref(present);
     }
     for (size_t i = 0; i < json_array_size(listed); i++) {
@@ -125,7 +127,8 @@ static bool agree(const json_t *a, const json_t *b)
            strcmp(text_of(a, "previous"), text_of(b, "previous")) == 0;
 }
 
-/* For a table: one row for a key on which all `groups` agree. Takes rows, sorted by key. */
+/* For table output, folds the rows of a setting into one "(all)" row if all `groups` broker groups
+ * agree on it. Takes ownership of `rows`, which must be sorted by key. */
 static json_t *fold(json_t *rows, size_t groups)
 {
     json_t *folded = json_array();
@@ -145,10 +148,11 @@ static json_t *fold(json_t *rows, size_t groups)
     return folded;
 }
 
-/* A line for each distinct value in words, with what it deletes. */
+/* Prints a line for each distinct new value, with its meaning in words and the amount of log that
+ * it will delete. */
 static void tell_effects(struct cli *cli, const json_t *rows)
 {
-    json_t *due = json_object(); /* Bytes, by line. */
+    json_t *due = json_object(); /* Maps each line to the bytes of log that will be deleted. */
     struct buf line = {0};
     const char *text;
     json_t *bytes;
@@ -180,7 +184,7 @@ static void tell_effects(struct cli *cli, const json_t *rows)
     json_decref(due);
 }
 
-/* Asks the broker groups in turn and prints the rows. Takes survey->keys. */
+/* Sends the request to each broker group in turn and prints the rows. Frees survey->keys. */
 static enum cli_exit run_survey(struct survey *survey)
 {
     struct cli *cli = survey->cli;
@@ -192,7 +196,9 @@ static enum cli_exit run_survey(struct survey *survey)
     FAN_OUT(group, &fan)
     {
         fan_note(&fan, ask_group(survey, group));
-        fan.persists = fan.answered > 0; // Stopping now would leave the cluster more divided.
+        // Once any group has answered, continue after a rejection: stopping would leave more groups
+        // with different values.
+        fan.persists = fan.answered > 0;
     }
     enum cli_exit code = changes ? copied_change_end(&fan) : fan_end(&fan, FAN_NOT_SHOWN);
     if (code == CLI_OK && json_array_size(survey->rows) == 0) {
@@ -223,7 +229,8 @@ static enum cli_exit run_show(struct cli *cli, const void *options, char **argum
     return run_survey(&survey);
 }
 
-/* Appends a line to the body. False: the key would not be read back as it was typed. */
+/* Appends a KEY=VALUE line to the request's body. Returns false if the key has characters that the
+ * broker would not read back as typed. */
 static bool put_assignment(struct survey *survey, struct slice key, const char *value,
                            struct buf *body)
 {
@@ -240,7 +247,8 @@ static bool put_assignment(struct survey *survey, struct slice key, const char *
     return plain;
 }
 
-/* Takes survey->keys and the body. */
+/* Sends the changed settings, or reports `usage` if they are not `valid`. Frees survey->keys and
+ * `body`. */
 static enum cli_exit send_change(struct survey *survey, struct buf *body, bool valid,
                                  const char *usage)
 {

@@ -37,19 +37,19 @@ struct dev_options {
     int64_t nodes;
     int64_t port;
     int64_t broker_port;
-    int64_t grpc_port; /* 0: not given. */
+    int64_t grpc_port; /* The gRPC port of node 1, or 0 if the option was not given. */
     const char *data;
     const char *config;
     bool faults;
-    int64_t seed; /* The next three: -1 if not given. */
+    int64_t seed; /* `seed`, `percent` and `kill_s` are -1 if their options were not given. */
     int64_t percent;
     int64_t kill_s;
 };
 
 struct child {
     char name[16];
-    pid_t pid;         /* 0: not running. */
-    uint64_t start_ms; /* When to start it. */
+    pid_t pid;         /* 0 while the child process is not running. */
+    uint64_t start_ms; /* The monotonic time at which to start or restart the child process. */
 };
 
 struct dev {
@@ -61,7 +61,8 @@ struct dev {
     sigset_t stop_signals;
     bool ready;
     struct dev_fault_plan faults;
-    struct child children[1 + MEMBERS_MAX]; /* The nameserver, then the nodes by id. */
+    /* Index 0 is the nameserver; the nodes follow, indexed by id. */
+    struct child children[1 + MEMBERS_MAX];
 };
 
 static int client_port(const struct dev *dev, int node, int group)
@@ -69,13 +70,15 @@ static int client_port(const struct dev *dev, int node, int group)
     return (int)dev->options->broker_port + (node - 1) * NODE_PORT_STEP + group * GROUP_PORT_STEP;
 }
 
-/* The nameserver, which is node 0 here, takes the port after that of node 1. */
+/* Returns a node's HTTP port. Node 0 means the nameserver, whose HTTP port follows that of node
+ * 1. */
 static int http_port(const struct dev *dev, int node)
 {
     return HTTP_PORT_OFFSET + (node == 0 ? client_port(dev, 1, 0) + 1 : client_port(dev, node, 0));
 }
 
-/* With --broker-port alone, the gRPC ports move too, so that two clusters can run side by side. */
+/* If --broker-port is given without --grpc-port, the gRPC ports move with it, so that two clusters
+ * can run side by side. */
 static int grpc_port(const struct dev *dev, int node)
 {
     const struct dev_options *options = dev->options;
@@ -87,7 +90,8 @@ static int grpc_port(const struct dev *dev, int node)
 
 /* --- Preparing ---------------------------------------------------------------------------- */
 
-/* Without this check, another cluster on these ports would pass for ours. */
+/* Fails if the port is in use. Without this check, another cluster on the same ports could be
+ * mistaken for the new one. */
 static bool port_free(struct dev *dev, int port, const char *flag)
 {
     uint32_t bound;
@@ -183,7 +187,8 @@ static bool find_programs(struct dev *dev)
 
 /* --- Child processes ---------------------------------------------------------------------- */
 
-/* Append a child's arguments, each ended by a NUL. */
+/* Appends the command line of a node, or of the nameserver for node 0, with a NUL after each
+ * argument. */
 static void put_arguments(const struct dev *dev, int node, struct buf *out)
 {
     if (node == 0) {
@@ -195,7 +200,8 @@ static void put_arguments(const struct dev *dev, int node, struct buf *out)
     }
     buf_printf(out, "%s/raftmq-broker%c--namesrv=%s%c", dev->programs, 0, dev->nameserver, 0);
     buf_printf(out, "-snodeId=%d%c-sstorePathRootDir=%s/node-%d%c", node, 0, dev->data, node, 0);
-    // A developer's disk is often nearly full for other reasons.
+    // Turn off the forced deletion of messages on a full disk, because a developer's disk is often
+    // nearly full for other reasons.
     buf_printf(out, "-sportStep=%d%c-scleanFileForciblyEnable=false%c", GROUP_PORT_STEP, 0, 0);
     buf_printf(out, "-smetadataPortOffset=%d%c", METADATA_PORT_OFFSET, 0);
     buf_printf(out, "-sgrpcServerPort=%d%c", grpc_port(dev, node), 0);
@@ -218,8 +224,8 @@ static void put_arguments(const struct dev *dev, int node, struct buf *out)
     buf_put_u8(out, 0);
 }
 
-/* The child leaves the terminal's process group, so that we stop the nodes before the nameserver,
- * and it is terminated if this process is killed. */
+/* Starts a child in its own process group, so that Ctrl-C does not reach it and this process can
+ * stop the nodes before the nameserver. The child gets SIGTERM if this process is killed. */
 static pid_t spawn(char *const *argv, const char *log_path)
 {
     pid_t parent = getpid();
@@ -264,7 +270,8 @@ static bool start_child(struct dev *dev, int node)
     return pid > 0;
 }
 
-/* Tells the user if a wait status means neither success nor a signal that stops a process. */
+/* Tells the user if a child crashed or failed. A clean exit, SIGKILL, SIGTERM and SIGINT are not
+ * reported. */
 static void report_bad_end(const struct dev *dev, const struct child *child, int status)
 {
     int signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
@@ -276,7 +283,8 @@ static void report_bad_end(const struct dev *dev, const struct child *child, int
             signal != 0 ? signal : WEXITSTATUS(status), dev->data, child->name);
 }
 
-/* Start the child if it is due. One that the user killed is restarted; false if it failed. */
+/* Starts a child process when it is due, and schedules a restart after it was killed. Returns false
+ * if the child cannot start or exits with an error. */
 static bool supervise(struct dev *dev, int node)
 {
     struct child *child = &dev->children[node];
@@ -320,7 +328,9 @@ static void stop_children(const struct dev *dev, const struct child *children, s
         int status = 0;
         while (children[i].pid != 0 && waitpid(children[i].pid, &status, WNOHANG) == 0) {
             if (interrupted(dev) || clock_monotonic_ms(clock_system()) >= deadline) {
-                deadline = 0; // A second Ctrl-C does not wait.
+                // After a second Ctrl-C or the timeout, kill the remaining children without
+                // waiting.
+                deadline = 0;
                 kill(children[i].pid, SIGKILL);
             }
         }
@@ -340,8 +350,9 @@ static bool has_routed_leader(const struct broker_data *group)
     return false;
 }
 
-/* A new client each time, so that no reconnect backoff delays the result. If it is ready, `leaders`
- * has the node that leads each group. */
+/* True if every broker group has all replicas registered and a leader; `leaders` then holds each
+ * group's leading node. Each call uses a new client, so that no reconnect backoff delays the
+ * result. */
 static bool cluster_ready(const struct dev *dev, int leaders[MEMBERS_MAX])
 {
     const struct raftmq_client_options options = {.nameservers = dev->nameserver,
@@ -408,7 +419,7 @@ static void inject_faults(struct dev *dev)
     }
 }
 
-/* Gives the options of the faults their defaults. */
+/* Checks the fault injection options, and fills in their defaults. */
 static enum cli_exit plan_faults(struct dev *dev, struct dev_options *options)
 {
     struct random random = random_system();

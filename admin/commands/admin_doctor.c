@@ -1,4 +1,4 @@
-/* raftmq doctor: the whole diagnosis, with the checks that have passed. */
+/* raftmq doctor: prints the full diagnosis of a cluster, including the checks that passed. */
 #include "admin/cluster/replica_status.h"
 #include "admin/cluster/route_health.h"
 #include "admin/findings/diagnosis.h"
@@ -21,7 +21,8 @@ static const struct cli_flag flags[] = {
     {0},
 };
 
-/* Scripts look for this row, also when a finding names the cause. */
+/* Adds a broker group's "health" row. It is added even if a finding already names the cause,
+ * because scripts look for it. */
 static void add_health(json_t *checks, const json_t *group)
 {
     finding_passed(checks, "health", json_member_word(group, "group"),
@@ -36,7 +37,8 @@ static void add_health(json_t *checks, const json_t *group)
     }
 }
 
-/* Scripts look for these too. */
+/* Adds rows for symptoms, such as an unreachable address or Raft link, because scripts look for
+ * them in the JSON output. */
 static void add_symptoms(json_t *findings, const json_t *groups)
 {
     char detail[256];
@@ -69,7 +71,7 @@ static void add_symptoms(json_t *findings, const json_t *groups)
     }
 }
 
-/* Takes the findings. True if there is a problem. */
+/* Prints the checks and findings, and frees `findings`. Returns true if there is a problem. */
 static bool report(struct cli *cli, json_t *findings, const json_t *groups)
 {
     static const struct column columns[] = {
@@ -107,7 +109,8 @@ static bool report(struct cli *cli, json_t *findings, const json_t *groups)
     return problem;
 }
 
-/* *groups is new, and empty after a failure, which the diagnosis explains. */
+/* Sets *groups to a new array with each broker group's status, found through `node` or else the
+ * nameservers. After a failure the array is empty, and the diagnosis explains why. */
 static enum cli_exit survey(struct cli *cli, const char *node, json_t **groups)
 {
     if (node != NULL) {

@@ -1,4 +1,4 @@
-/* raftmq group create|delete. */
+/* raftmq group create and delete: change a consumer group in each broker group. */
 #include "admin/cluster/fan_out.h"
 #include "admin/cluster/group_copies.h"
 #include "admin/cluster/roster.h"
@@ -14,7 +14,7 @@
 struct edit_options {
     const char *broker;
     const char *attributes;
-    int64_t retries; /* -1: unchanged. */
+    int64_t retries; /* The new retry limit, or -1 to leave it unchanged. */
     bool orderly;
     bool concurrent;
     bool keep_offsets;
@@ -25,16 +25,22 @@ struct edit {
     struct cli *cli;
     const struct edit_options *options;
     struct slice name;
-    /* `existing` is NULL if the broker group does not have the consumer group. */
+    /* Creates or deletes the consumer group in one broker group. `existing` is NULL if that broker
+     * group does not have it. */
     enum cli_exit (*apply)(struct edit *edit, const struct broker_data *broker,
                            const struct group_config *existing);
     json_t *rows;
-    struct group_config model; /* For `create`: what a broker group gets that lacks it. */
-    json_t *recorded;          /* roster_group_settings(), once a broker group was not reached. */
-    struct buf kept;           /* put_kept() of the broker group that was changed last. */
+    /* For `create`: the settings to start from in a broker group that lacks the consumer group. */
+    struct group_config model;
+    /* The cached result of roster_group_settings(), fetched when a broker group cannot be
+     * reached. */
+    json_t *recorded;
+    /* The consumer group's new settings in the broker group that was changed last, as put_kept()
+     * encodes them. */
+    struct buf kept;
 };
 
-/* The last one is for deletions. */
+/* Only `group delete` shows the last column. */
 static const struct column columns[] = {
     {"GROUP", "group"}, {"BROKER", "broker"}, {"RESULT", "result"}, {"UNREAD", "unread"}};
 
@@ -53,7 +59,8 @@ static enum cli_exit submit(struct edit *edit, const struct broker_data *broker,
     return code;
 }
 
-/* The next of "+KEY=VALUE,-KEY", with the sign in its name. False at the end. */
+/* Takes the next attribute change from a list such as "+KEY=VALUE,-KEY". The sign stays in the
+ * name. Returns false at the end. */
 static bool next_change(struct slice *rest, struct text_pair *change)
 {
     if (rest->size == 0) {
@@ -67,7 +74,8 @@ static bool next_change(struct slice *rest, struct text_pair *change)
     return true;
 }
 
-/* The changes, and for a new group the attributes of its model that they do not name. */
+/* Replaces config's attributes with the changes to send. Unless the consumer group `exists`, also
+ * keeps those of its attributes that no change names. */
 static void change_attributes(struct group_config *config, bool exists, const char *changes,
                               struct arena *arena)
 {
@@ -102,7 +110,8 @@ static void change_fields(struct group_config *config, const struct edit_options
     }
 }
 
-/* Two configurations give the same text if they are equal after the change. */
+/* Encodes `config` as it will be after the requested change, so that two broker groups' results can
+ * be compared as text. */
 static void put_kept(struct group_config config, const struct edit_options *options,
                      struct buf *out)
 {
@@ -137,8 +146,9 @@ static enum cli_exit create_on(struct edit *edit, const struct broker_data *brok
     return code;
 }
 
-/* The number of its queues with offsets, and in *unread their lag. A consumer group needs no
- * settings to read a topic. Quiet, because Delete does not imply Get; *unread is then NULL. */
+/* Returns the number of queues in which the consumer group has offsets, which it can have even
+ * without settings, and sets *unread to its lag. A failure only leaves *unread NULL, because a user
+ * may have the Delete right without Get. */
 static size_t read_offsets(const struct edit *edit, const struct broker_data *broker,
                            json_t **unread)
 {
@@ -170,11 +180,12 @@ static enum cli_exit delete_on(struct edit *edit, const struct broker_data *brok
     command_init_request(&request, REQUEST_DELETE_SUBSCRIPTIONGROUP, 1);
     command_add(&request, "groupName", edit->name);
     command_add(&request, "cleanOffset", clean);
-    command_add(&request, "removeOffset", clean); // The field's name before RocketMQ 5.0.
+    command_add(&request, "removeOffset", clean); // Before RocketMQ 5.0, cleanOffset had this name.
     json_t *unread = NULL;
     size_t offsets = edit->options->keep_offsets ? 0 : read_offsets(edit, broker, &unread);
     size_t row = json_array_size(edit->rows);
-    // Such a group needs no settings, and no request lists its offsets in LMQs.
+    // Always send the deletion for an LMQ consumer group: it needs no settings, and no request
+    // lists its offsets.
     offsets += !edit->options->keep_offsets && slice_starts_with(edit->name, LMQ_PREFIX);
     enum cli_exit code =
         existing == NULL && offsets == 0 ? CLI_OK : submit(edit, broker, &request, "deleted");
@@ -182,7 +193,8 @@ static enum cli_exit delete_on(struct edit *edit, const struct broker_data *brok
     return code;
 }
 
-/* Without its offsets, the group may never get the messages that it has not read. */
+/* On a terminal, asks for confirmation if messages are unread, because without its offsets the
+ * consumer group may never get them. */
 static enum cli_exit confirm_deletion(const struct edit *edit, const struct fan_out *fan)
 {
     struct cli *cli = edit->cli;
@@ -222,7 +234,8 @@ static enum cli_exit edit_on(struct edit *edit, const struct broker_data *broker
     return code;
 }
 
-/* The record's word on a broker group. With HOLDS, *config borrows from *body. */
+/* Asks the cluster record whether an unreachable broker group has the consumer group. With HOLDS,
+ * *config holds its settings and borrows from *body. */
 static enum holding recall(struct edit *edit, const struct brokers *brokers,
                            const struct broker_data *broker, struct body *body,
                            struct group_config *config)
@@ -240,8 +253,9 @@ static enum holding recall(struct edit *edit, const struct brokers *brokers,
                : HOLDS_MAYBE;
 }
 
-/* Chooses the model, which borrows from *kept. Fails if the consumer group may exist only where
- * nobody can see it. Other failures are reported when the broker group's turn comes. */
+/* Sets edit->model to the consumer group's existing settings, which borrow from *kept, or to the
+ * defaults. Fails if the consumer group may exist only in an unreachable broker group. Other
+ * failures are reported later, when that broker group is changed. */
 static enum cli_exit survey(struct edit *edit, const struct brokers *brokers, struct body *kept)
 {
     struct cli quiet = *edit->cli;
@@ -275,8 +289,8 @@ static enum cli_exit survey(struct edit *edit, const struct brokers *brokers, st
                : tell_maybe_there(edit->cli, unknown, edit->name, edit->options->broker);
 }
 
-/* The record writes all settings, so it must not get a change for a broker group that has others.
- */
+/* True if the cluster record may copy the change to the broker groups that were not reached. The
+ * record overwrites all settings, so it may not if such a group has different ones. */
 static bool may_spread(struct edit *edit, const struct fan_out *fan, const struct spread *spread)
 {
     bool alike = true;
@@ -306,7 +320,8 @@ static bool may_spread(struct edit *edit, const struct fan_out *fan, const struc
     return alike;
 }
 
-/* A broker group that is down does not keep the change from the others. */
+/* Changes the chosen broker groups that are up, and asks the cluster record to change the others
+ * later. */
 static enum cli_exit edit_chosen(struct edit *edit, struct fan_out *fan)
 {
     struct spread spread;
@@ -326,7 +341,9 @@ static enum cli_exit edit_chosen(struct edit *edit, struct fan_out *fan)
                     may_spread(edit, fan, &spread) &&
                     spread_to_rest(edit->cli, &spread, change, edit->name);
     spread_close(&spread);
-    if (recorded && json_array_size(edit->rows) == 0) { // Not proof that it does not exist.
+    // Report the groups that are down instead of "not found", because they may have the consumer
+    // group.
+    if (recorded && json_array_size(edit->rows) == 0) {
         return fan_end(fan, "no other broker group has the consumer group");
     }
     return recorded ? fan->code : fan_end(fan, "repeat the command when the group is back");

@@ -1,4 +1,4 @@
-/* raftmq message delayed. */
+/* raftmq message delayed: lists a topic's delayed messages that are not yet due. */
 #include "admin/cluster/fan_out.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"

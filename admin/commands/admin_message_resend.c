@@ -1,4 +1,5 @@
-/* raftmq message resend: a copy in the retry topic of a consumer group, which only it reads. */
+/* raftmq message resend: delivers a message again by copying it to one consumer group's retry
+ * topic, which only that group reads. */
 #include "admin/cluster/inventory.h"
 #include "admin/cluster/queued_message.h"
 #include "admin/cluster/replay.h"
@@ -20,7 +21,8 @@ static bool reads_topic(const json_t *detail, const char *topic)
     return false;
 }
 
-/* The send itself would create a mistyped group, or store a copy that no consumer gets. */
+/* Checks that the consumer group exists and reads its retry topic. Otherwise the send would create
+ * a mistyped group, or store a copy that no consumer gets. */
 static enum cli_exit check_group(struct cli *cli, const struct letter_queue *queue)
 {
     const char *group = queue->group.text;
@@ -51,7 +53,8 @@ static enum cli_exit check_group(struct cli *cli, const struct letter_queue *que
     return code;
 }
 
-/* Consumers present a retried message under the topic that this property names. */
+/* Builds the copy's properties. PROPERTY_RETRY_TOPIC gets the original topic, because consumers
+ * present a retried message under that name. */
 static enum cli_exit copy_properties(struct cli *cli, const struct message *message,
                                      struct buf *out)
 {

@@ -23,17 +23,18 @@ struct send_options {
     const char *tags;
     const char *keys;
     const char *broker;
-    int64_t queue_id; /* -1: the broker chooses. */
+    int64_t queue_id; /* The queue to send to, or -1 to let the broker choose. */
     int64_t delay_level;
     int64_t delay_ms;
     const char *deliver_at;
     bool lines;
     struct cli_list properties;
     const char *producer_group;
-    bool half; /* For a transaction, which is committed unless one of these is set: */
+    /* Send a half message. Its transaction is committed unless `rollback` or `open` is set. */
+    bool half;
     bool rollback;
     bool open;
-    bool commit; /* Only says the default aloud. */
+    bool commit; /* --commit has no effect, because committing is the default. */
 };
 
 enum { DELAY_LEVEL_MAX = 1024 };
@@ -121,7 +122,7 @@ static enum cli_exit print_sent(struct cli *cli, const struct broker_data *broke
         command_i32(response, "queueId", true, &queue_id) != STATUS_OK) {
         return cli_nonsense(cli, broker->name);
     }
-    // The names of RocketMQ's SendStatus.
+    // These names match RocketMQ's SendStatus enum.
     const char *status =
         response->code == RESPONSE_SUCCESS ? "SEND_OK" : response_code_name(response->code);
     json_t *sent = json_pack("{s:s, s:o, s:o, s:i, s:I, s:s}", "id", id, "offsetId",
@@ -134,7 +135,8 @@ static enum cli_exit print_sent(struct cli *cli, const struct broker_data *broke
     return CLI_OK;
 }
 
-/* A decision may be repeated, so it can follow a change of leader. */
+/* Sends the commit or rollback. A decision is safe to repeat, so the request is retried after a
+ * change of leader. */
 static enum cli_exit decide(struct cli *cli, const struct send_options *options,
                             const struct broker_data *broker, struct draft *request)
 {
@@ -148,7 +150,8 @@ static enum cli_exit decide(struct cli *cli, const struct send_options *options,
     return code;
 }
 
-/* `response` is that to the half message. */
+/* Decides the transaction, unless --open was given, and prints it. `response` is the broker's
+ * response to the half message. */
 static enum cli_exit end_transaction(struct cli *cli, const struct send_options *options,
                                      const struct broker_data *broker, const char *topic,
                                      const char *id, const struct command *response)
@@ -191,7 +194,8 @@ static enum cli_exit end_transaction(struct cli *cli, const struct send_options 
     return code;
 }
 
-/* At most one of the three is there. */
+/* Appends the property for the delay option that was given. The caller has checked that there is at
+ * most one. */
 static void add_delay(const struct send_options *options, int64_t deliver_ms,
                       struct buf *properties)
 {
@@ -273,7 +277,8 @@ static enum cli_exit send(struct cli *cli, const struct send_options *options, i
     return code;
 }
 
-/* Stops just beyond the largest body. */
+/* Reads standard input into `body`. Stops one byte past the size limit, so that the caller can
+ * detect a body that is too large. */
 static void read_all(struct buf *body)
 {
     for (int c; body->size <= MESSAGE_BODY_MAX && (c = getchar_unlocked()) != EOF;) {

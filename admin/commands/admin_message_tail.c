@@ -24,7 +24,7 @@ enum { POLL_MS = 200, RETRY_MS = 1000, LAST_DEFAULT = 10, UNPACKED_MAX = 64 * 10
 struct tail_options {
     bool follow;
     struct match_options match;
-    int64_t offset; /* -1: not given, as for the next two. */
+    int64_t offset; /* `offset`, `last` and `queue` are -1 if their options were not given. */
     int64_t last;
     int64_t queue;
     int64_t max;
@@ -38,15 +38,19 @@ struct tail {
     const char *topic;
     struct message_match match;
     json_t *offsets; /* The next offset to read, by "broker:queue". */
-    json_t *waited;  /* As keys: the groups that the first round lacked; NULL until its end. */
+    /* A JSON object whose keys are the broker groups that the first round could not reach. NULL
+     * until that round ends. */
+    json_t *waited;
     int64_t printed;
     struct queue_cursor from;
     uint64_t deadline_ms;
-    bool advanced; /* So the time limit applies. */
+    /* At least one pull has been made. Only then may the time limit stop the search. */
+    bool advanced;
     bool late;
-    bool skipped;    /* A queue has messages before the default start. */
-    struct buf stop; /* The cursor, once the search has stopped early. */
-    json_t *held;    /* The JSON row that reaches --max, until its cursor is known. */
+    bool skipped;    /* The default start, near each queue's end, skipped some older messages. */
+    struct buf stop; /* The cursor from which to continue. Empty unless the search stopped early. */
+    /* The last JSON row that --max allows, held back until the cursor can be added to it. */
+    json_t *held;
 };
 
 struct cursor {
@@ -57,7 +61,8 @@ struct cursor {
     int64_t next;
 };
 
-/* Keeps a message on one line, and control sequences away from the terminal. */
+/* Escapes control characters, so that a message stays on one line and cannot send control sequences
+ * to the terminal. */
 static void print_escaped(FILE *out, struct slice text)
 {
     bool utf8 = utf8_valid(text);
@@ -96,7 +101,7 @@ static void print_message(struct tail *tail, struct slice broker, struct message
     if (!properties_find(message.properties, PROPERTY_TAGS, &tag)) {
         tag = (struct slice){0};
     }
-    // Brokers compare only the hash of a tag.
+    // Apply all filters here, even the tag filter, because brokers compare only a tag's hash.
     if (!match_passes(&tail->match, &message)) {
         return;
     }
@@ -130,7 +135,8 @@ static bool wants_more(const struct tail *tail)
     return tail->printed < tail->options->max && ferror(tail->cli->out) == 0;
 }
 
-/* Must the search end here, with messages left to read? */
+/* True if the search must stop here because of --max or the time limit. Then saves the cursor in
+ * tail->stop. */
 static bool stops_at(struct tail *tail, const struct cursor *cursor)
 {
     tail->late = wants_more(tail) && tail->advanced && search_is_late(tail->deadline_ms);
@@ -242,7 +248,8 @@ static enum cli_exit read_queue(struct tail *tail, struct cursor *cursor)
     } else if (options->offset >= 0) {
         cursor->next = options->offset;
     } else if (is_first_visit(tail, cursor->broker)) {
-        // A queue that appears later is read from its beginning.
+        // Only the first visit starts near the end. A queue that appears later is read from its
+        // beginning.
         cursor->next = cursor->end - (options->last >= 0 ? options->last : LAST_DEFAULT);
         tail->skipped |= options->last < 0 && cursor->next > cursor->first;
     }
@@ -304,7 +311,8 @@ static enum cli_exit read_broker(struct tail *tail, const struct broker_data *br
     return code;
 }
 
-/* CLI_OK also if only some groups respond; cli->missing has the others. */
+/* Reads each broker group once. Returns CLI_OK even if only some respond; cli->missing names the
+ * others. */
 static enum cli_exit read_round(struct tail *tail)
 {
     struct fan_out fan;
@@ -321,13 +329,15 @@ static enum cli_exit read_round(struct tail *tail)
     return code;
 }
 
-/* A failover or a nameserver restart does not end it. */
+/* Polls for new messages for --follow. It keeps going through a failover or a nameserver
+ * restart. */
 static enum cli_exit follow(struct tail *tail)
 {
     bool whole = json_object_size(tail->cli->missing) == 0;
     while (wants_more(tail) && !search_is_late(tail->deadline_ms)) {
         uv_sleep(whole ? POLL_MS : RETRY_MS);
-        json_object_clear(tail->cli->missing); // A group that is back catches up in this round.
+        // Forget earlier outages, since a broker group that is back catches up in this round.
+        json_object_clear(tail->cli->missing);
         enum cli_exit code = read_round(tail);
         if (code == CLI_FAILED) {
             return code;

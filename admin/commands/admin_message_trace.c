@@ -1,4 +1,5 @@
-/* raftmq message trace: all that the cluster knows of one message, in order of time. */
+/* raftmq message trace: shows everything that the cluster knows about one message, as events in
+ * order of time. */
 #include "admin/cluster/client_traces.h"
 #include "admin/cluster/consumer_states.h"
 #include "admin/cluster/key_walk.h"
@@ -16,9 +17,10 @@
 #define CLIENT_TRACES "the clients' traces"
 
 enum {
-    MESSAGES_MAX = 8,  /* Per broker group. */
-    RETRIES_MAX = 32,  /* Per message and consumer group. */
-    WAITING_MAX = 200, /* Delayed messages that are read to find one, since no index has them. */
+    MESSAGES_MAX = 8, /* The most messages to trace per broker group. */
+    RETRIES_MAX = 32, /* The most retries to show per message and consumer group. */
+    /* The most delayed messages to scan for the key, since no index covers them. */
+    WAITING_MAX = 200,
     BODY_MAX = 64 * 1024,
 };
 
@@ -28,16 +30,18 @@ struct trace_options {
 
 struct trace {
     struct cli *cli;
-    struct cli quiet; /* For the parts that a trace can do without. */
+    /* A copy of `cli` that reports no failures, for the optional parts of a trace. */
+    struct cli quiet;
     const char *topic;
     const char *key;
     json_t *traces;
-    json_t *halves;                     /* As keys: the transactions that have a trace. */
-    json_t *gaps;                       /* As keys: what could not be read. */
-    const struct broker_data **brokers; /* Those of the topic that respond. */
+    json_t *halves; /* A JSON object whose keys are the ids of the transactions already traced. */
+    json_t *gaps; /* A JSON object whose keys name the parts of the trace that could not be read. */
+    const struct broker_data **brokers; /* The topic's broker groups that responded. */
     size_t broker_count;
-    bool outage;         /* A part is missing because nobody responded. */
-    json_t *dead_groups; /* As keys: the consumer groups that have a dead-letter topic. */
+    bool outage; /* A part of the trace is missing because a server did not respond. */
+    /* A JSON object whose keys are the consumer groups that have a dead-letter topic. */
+    json_t *dead_groups;
 };
 
 static void note_gap(struct trace *trace, enum cli_exit code, const char *what)
@@ -48,7 +52,8 @@ static void note_gap(struct trace *trace, enum cli_exit code, const char *what)
     }
 }
 
-/* A time of 0 is a present state; those come last. `group` may be NULL. */
+/* Appends an event to a trace. Time 0 marks a current state, which is sorted last. `group` may be
+ * NULL. */
 PRINTF_LIKE(5, 6)
 static void add_event(json_t *events, json_int_t time_ms, const char *kind, const char *group,
                       const char *format, ...)
@@ -205,7 +210,8 @@ static void add_state(const json_t *group, const json_t *message, bool failed, j
     add_event(events, 0, state.name, name, "%s", state.detail);
 }
 
-/* An orderly consumer sends its dead letter to any broker group. */
+/* Adds a consumer group's retries and dead-letter messages as events. It searches all broker groups
+ * for the latter, because an orderly consumer may send one to any of them. */
 static void add_failures(struct trace *trace, const struct broker_data *broker, const char *group,
                          const char *id, json_t *events)
 {
@@ -235,7 +241,8 @@ static void add_consumers(struct trace *trace, const struct broker_data *broker,
     if (json_is_true(json_object_get(body, "withheld"))) {
         note_gap(trace, CLI_FAILED, "consumer offsets");
     }
-    json_t *others = json_copy(trace->dead_groups); // They may have no offset, or none any more.
+    // Also search consumer groups that have a dead-letter topic but no offset in this topic.
+    json_t *others = json_copy(trace->dead_groups);
     for (size_t i = 0; i < json_array_size(groups) && i < CONSUMER_GROUPS_MAX; i++) {
         const json_t *group = json_array_get(groups, i);
         size_t before = json_array_size(events);
@@ -258,7 +265,8 @@ static void add_consumers(struct trace *trace, const struct broker_data *broker,
     json_decref(body);
 }
 
-/* Takes events. The message is borrowed. */
+/* Adds the clients' trace events, sorts all events by time, and stores the message's trace. Takes
+ * ownership of `events` and borrows `message`. */
 static void finish(struct trace *trace, json_t *message, json_t *events)
 {
     static const struct column order[] = {{NULL, "rank"}, {NULL, "step"}};
@@ -314,7 +322,8 @@ static enum cli_exit trace_halves(struct trace *trace, const struct broker_data 
         .state = state, .topic = trace->topic, .key = trace->key, .max = MESSAGES_MAX + 1};
     json_t *rows = json_array();
     enum cli_exit code = txn_list(&trace->quiet, broker, &selection, rows);
-    // Earlier releases reject that state, and have no such transactions.
+    // Earlier releases reject the state "contradicted". Nothing is missing then, since they have no
+    // such transactions.
     bool unknown = code == CLI_FAILED && strcmp(state, "contradicted") == 0;
     note_gap(trace, unknown ? CLI_OK : code, "transactions");
     if (json_array_size(rows) > MESSAGES_MAX) {
@@ -357,7 +366,8 @@ static void trace_waiting(struct trace *trace, const struct broker_data *broker)
     json_decref(rows);
 }
 
-/* Only the leader knows these, and each request to a group without one waits for its timeout. */
+/* Traces half messages and waiting delayed messages, which only the leader can list. Stops as soon
+ * as no leader responds, because each further request would wait for its timeout. */
 static void trace_invisible(struct trace *trace, const struct broker_data *broker)
 {
     static const char *const open_states[] = {"contradicted", "pending", "expired", "rolledback"};
@@ -416,7 +426,8 @@ static void find_dead_groups(struct trace *trace)
     cli_reply_close(&reply);
 }
 
-/* Fills trace->brokers, and appends their matches to `found`. */
+/* Searches each broker group for the key. Appends the matches to `found`, and lists the groups that
+ * responded in trace->brokers. */
 static void find_messages(struct trace *trace, struct key_walk *walk, json_t *found)
 {
     const struct lookup lookup = {.topic = trace->topic, .key = trace->key, .max = MESSAGES_MAX};
@@ -438,7 +449,8 @@ static void trace_all(struct trace *trace, const struct key_walk *walk, json_t *
     if (json_array_size(found) > 0) {
         find_dead_groups(trace);
     }
-    // A message that is read by its offset id may be a half message, or still wait.
+    // A message found by its offset id may be a half message or still delayed, so search again by
+    // its message id to learn its state.
     bool by_position = json_array_size(found) > 0 && !has_key(json_array_get(found, 0), trace->key);
     trace->key = by_position ? by_id.key : trace->key;
     for (size_t i = 0; i < trace->broker_count; i++) {

@@ -1,4 +1,6 @@
-/* raftmq migrate metadata|writes|remains: Apache's brokers and raftmq's in one route. */
+/* raftmq migrate metadata, writes and remains: migration by draining. Apache's brokers and
+ * raftmq's, the two "sides", share a route. Producers move to one side while consumers finish
+ * reading the other. */
 #include "admin/format/output.h"
 #include "admin/migrate/leftovers.h"
 #include "admin/migrate/metadata.h"
@@ -26,7 +28,8 @@ struct drain {
     struct cli *cli;
     const struct drain_options *options;
     struct side sides[BOTH];
-    int chosen; /* -1 without an argument. */
+    /* The side that the argument names (APACHE, RAFTMQ or BOTH), or -1 without an argument. */
+    int chosen;
 };
 
 static enum cli_exit check_names(struct drain *drain)
@@ -42,7 +45,8 @@ static enum cli_exit check_names(struct drain *drain)
     return CLI_OK;
 }
 
-/* `last` is the last side that the argument may name. */
+/* Opens the Apache and raftmq clusters and calls `run`. `last` is RAFTMQ if the argument must name
+ * one cluster, or BOTH if it may also be "both". */
 static enum cli_exit run_on_sides(struct cli *cli, const struct drain_options *options,
                                   const char *argument, int last,
                                   enum cli_exit (*run)(struct drain *drain))
@@ -72,7 +76,8 @@ static enum cli_exit run_on_sides(struct cli *cli, const struct drain_options *o
 
 /* --- metadata ----------------------------------------------------------------------------- */
 
-/* What a side lacks, in the rows of metadata_copy(). */
+/* Lists the metadata that the cluster `to` lacks and the other cluster has, as rows of
+ * metadata_copy(). */
 static enum cli_exit find_missing(struct drain *drain, int to, json_t **rows)
 {
     enum cli_exit code = side_read(drain->cli, &drain->sides[!to], METADATA_PARTS);
@@ -121,7 +126,8 @@ static enum cli_exit copy_metadata(struct drain *drain)
 
 /* --- writes ------------------------------------------------------------------------------- */
 
-/* Producers would fail there, or consumers would skip what they write. */
+/* Fails if this cluster lacks metadata that the other has. Moving writes to it would make producers
+ * fail, or consumers skip messages. */
 static enum cli_exit check_ready(struct drain *drain, int side)
 {
     json_t *rows;
@@ -160,7 +166,8 @@ static enum cli_exit move_writes(struct drain *drain, json_t *rows)
                 ? "its brokers get write permission, and save it in their configuration files"
                 : "its brokers lose write permission, and save that in their configuration files");
     }
-    // One side opens before the other closes.
+    // Make one cluster writable before the other becomes read-only, so that producers can always
+    // send.
     for (int turn = 0; code == CLI_OK && turn < BOTH; turn++) {
         int side = wanted[APACHE] ? turn : !turn;
         code = writes_set(drain->cli, &drain->sides[side], side_names[side], wanted[side], rows);
@@ -219,8 +226,9 @@ static void print_remains(struct cli *cli, json_t *report)
     }
 }
 
-/* Both sides take sends from clients with an old route, so one empty reading proves nothing. Two
- * equal ones that are far enough apart do. */
+/* Checks or waits until the chosen cluster has nothing left for consumers. Clients with an old
+ * route can still send to it, so it counts as drained only after two equal, empty readings that are
+ * --still seconds apart. */
 static enum cli_exit await_drain(struct drain *drain)
 {
     struct side *side = &drain->sides[drain->chosen];

@@ -1,4 +1,5 @@
-/* raftmq migrate start|set|status: the copy. */
+/* raftmq migrate start, set and status: control the mirrors, which are broker groups that copy a
+ * broker of a source cluster. */
 #include "admin/format/output.h"
 #include "admin/migrate/mirrors.h"
 #include "admin/migrate/sides.h"
@@ -16,7 +17,8 @@ struct mirror_options {
     bool leave_routes;
 };
 
-/* What the nodes need to read the source themselves. */
+/* Sets *text to the JSON with which the nodes connect to the source cluster themselves: its
+ * nameservers, TLS options and credentials. */
 static enum cli_exit describe_source(struct cli *cli, const struct cli *source, bool raftmq,
                                      bool leave_routes, char **text)
 {
@@ -85,10 +87,11 @@ static enum cli_exit check_targets(struct cli *cli, const struct side *from, con
     return CLI_OK;
 }
 
-/* The source says whether this user may read its log, and whether its release can give it. */
+/* Before a standby starts, checks that each source broker can serve its Raft log and that this user
+ * may read it. */
 static enum cli_exit check_logs(struct cli *cli, struct cli *source, const struct side *from)
 {
-    static const uint8_t nothing[4]; // A call without an action.
+    static const uint8_t nothing[4]; // A request body without an action, which reads nothing.
     enum cli_exit code = CLI_OK;
     for (size_t i = 0; code == CLI_OK && i < from->count; i++) {
         struct command request;
@@ -109,7 +112,8 @@ static enum cli_exit check_logs(struct cli *cli, struct cli *source, const struc
     return code;
 }
 
-/* A copy that is resumed without --rate must not burden its source more than before. */
+/* Without --rate, a resumed copy keeps its earlier rate limit, so that it does not load its source
+ * more than before. */
 static enum cli_exit choose_rate(struct cli *cli, struct mirror *mirror, int64_t rate_mib,
                                  int64_t *rate)
 {
@@ -158,7 +162,8 @@ static enum cli_exit run_start(struct cli *cli, const void *opaque, char **argum
 
 /* --- set ---------------------------------------------------------------------------------- */
 
-/* A wrong address or secret would stall a copy that runs. */
+/* Gives a mirror new connection options for its source. While the mirror still copies, they are
+ * tested first, because a wrong address or secret would stall it. */
 static enum cli_exit replace_source(struct cli *cli, const struct mirror_options *options,
                                     struct mirror *mirror)
 {

@@ -1,4 +1,5 @@
-/* raftmq migrate plan */
+/* raftmq migrate plan: reports what a source cluster holds, what blocks its migration to raftmq,
+ * and how long the copy would take. */
 #include "admin/format/output.h"
 #include "admin/migrate/plan.h"
 

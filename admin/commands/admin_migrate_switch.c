@@ -1,5 +1,5 @@
-/* raftmq migrate cutover|abort|promote|finish: the ends of a copy. The broker groups do the work,
- * so an interrupted command can be repeated. */
+/* raftmq migrate cutover, abort, promote and finish: the ways to end a mirror's copying. The broker
+ * groups do the work, so an interrupted command can be repeated. */
 #include "admin/format/fork_notice.h"
 #include "admin/format/output.h"
 #include "admin/migrate/mirrors.h"
@@ -10,10 +10,15 @@
 
 enum {
     POLL_US = 100 * 1000,
-    SILENCE_MAX_MS = 120000, /* Without a response of the group. */
-    REASON_WAIT_MS = 5000,   /* The report of an abort follows its phase. */
+    /* The command stops waiting after the broker group has not responded for this long. */
+    SILENCE_MAX_MS = 120000,
+    /* How long to wait for the reason for an abort, which is reported after the phase has
+     * changed. */
+    REASON_WAIT_MS = 5000,
     SOURCE_LOST_MS = 10000,
-    ROUTE_WAIT_MS = 30000, /* Includes an election, and a report by the new leader. */
+    /* How long to wait for the route after a cut-over. It allows for an election and the new
+     * leader's first report. */
+    ROUTE_WAIT_MS = 30000,
     LINE_SIZE = 512,
 };
 
@@ -60,7 +65,7 @@ static bool is_done(enum mirror_phase phase)
     return phase == MIRROR_DONE;
 }
 
-/* Writes the names of the mirrors in such a phase, and returns their number. */
+/* Appends to `names` the mirrors whose phase passes `test`, and returns their number. */
 static size_t list_names(const struct mirrors *mirrors, phase_test *test, struct buf *names)
 {
     size_t count = 0;
@@ -89,7 +94,7 @@ static uint64_t now_ms(void)
     return clock_monotonic_ms(clock_system());
 }
 
-/* Prints each new step or problem, until the phase is one that lasts. */
+/* Prints each new phase or problem of a mirror, until it is copying, stopped, done or finished. */
 static enum cli_exit follow(struct cli *cli, struct mirror *mirror)
 {
     char shown[LINE_SIZE] = "";
@@ -135,7 +140,7 @@ static enum cli_exit check_none_left_behind(struct switching *switching, const c
     return code;
 }
 
-/* `act` changes the mirrors, which are then shown. */
+/* Finds the chosen mirrors, calls `act` to change them, and prints their state. */
 static enum cli_exit run_on_mirrors(struct cli *cli, const struct switch_options *options,
                                     enum cli_exit (*act)(struct switching *switching))
 {
@@ -166,7 +171,8 @@ static enum cli_exit run_on_mirrors(struct cli *cli, const struct switch_options
 /* --- cutover ------------------------------------------------------------------------------ */
 
 struct reason {
-    char text[LINE_SIZE * 3]; /* Empty, or it begins with a colon. */
+    /* Empty, or ": " and the reason for a failure, ready to append to a message. */
+    char text[LINE_SIZE * 3];
 };
 
 static struct reason await_failure(struct cli *cli, struct mirror *mirror)
@@ -195,8 +201,8 @@ static bool route_is(const struct mirror *mirror, const char *verdict)
     return strcmp(json_member_word(mirror_report(mirror), "route"), verdict) == 0;
 }
 
-/* By the last reports. A cut-over looks anew, so only a command that does not wait for it must go
- * by them. */
+/* Warns of route problems in the mirrors' last reports. A blocked route fails the command only with
+ * --no-wait; otherwise the cut-over checks the route again and the command sees the result. */
 static enum cli_exit check_routes(struct switching *switching)
 {
     for (size_t i = 0; i < switching->mirrors.count; i++) {
@@ -216,7 +222,8 @@ static enum cli_exit check_routes(struct switching *switching)
     return CLI_OK;
 }
 
-/* A report without a verdict is that of an earlier release. */
+/* After a cut-over, waits until the mirror reports that it has taken over the route or left it
+ * alone. An earlier release reports nothing about the route, and is not waited for. */
 static enum cli_exit await_route(struct cli *cli, struct mirror *mirror)
 {
     uint64_t deadline_ms = now_ms() + ROUTE_WAIT_MS;
@@ -276,7 +283,8 @@ static enum cli_exit cut_over(struct switching *switching)
             code = options->no_wait ? CLI_OK : await_route(cli, mirror);
             continue;
         }
-        // Producers retry at another broker, so one must be writable in the routes that they have.
+        // Pause between brokers. Producers retry at another broker, so their cached routes must
+        // include a writable one.
         if (!first && !options->no_wait && options->pause_s > 0) {
             output_line(cli->err, "Waiting %lld s for the clients' routes.",
                         (long long)options->pause_s);
@@ -356,7 +364,8 @@ static enum cli_exit check_lost(struct switching *switching, const struct mirror
     return CLI_OK;
 }
 
-/* Only a mirror that polls can differ from every state that its source had. */
+/* Before a promotion, warns of ways in which the mirror may differ from any state that its source
+ * ever had. That can happen only to a mirror that polls queues, and not to a standby. */
 static enum cli_exit check_polled(struct switching *switching, const struct mirror *mirror)
 {
     struct cli *cli = switching->cli;

@@ -1,4 +1,6 @@
-/* raftmq migrate unfence: undoes a cut-over's fence at the source, without the mirror. */
+/* raftmq migrate unfence: makes a source broker writable again if the mirror died during a
+ * cut-over. A cut-over stops the source by changing its settings (the "fence"), after saving the
+ * old ones in a note at the source's nameservers; see common/remoting/mirror/source_fence.h. */
 #include "admin/format/output.h"
 #include "admin/migrate/markers.h"
 #include "admin/migrate/sides.h"
@@ -18,9 +20,10 @@ struct unfence_options {
 
 struct rescue {
     struct cli *cli;
-    struct cli source; /* Quiet. */
+    struct cli source; /* The connection to the source cluster. It reports no failures. */
     const struct unfence_options *options;
-    /* {broker, address, result, settings}; until they are printed, with those of `unprinted`. */
+    /* One {broker, address, result, settings} per source server. Until they are printed, the rows
+     * also have the keys in `unprinted`. */
     json_t *rows;
 };
 
@@ -29,8 +32,10 @@ static const char *const unprinted[] = {"changes", "stopped", "master", "since",
 /* --- The note ----------------------------------------------------------------------------- */
 
 struct note {
-    json_t *json;  /* The newest; NULL if there is none. */
-    bool doubtful; /* A nameserver that does not respond may have a newer one. */
+    /* The newest note with the broker's settings from before the cut-over, or NULL if no nameserver
+     * has one. */
+    json_t *json;
+    bool doubtful; /* A nameserver did not respond, and may have a newer note. */
 };
 
 static struct note read_note(struct rescue *rescue, const char *broker)
@@ -86,8 +91,8 @@ static bool is(const json_t *config, const char *key, const char *value)
     return strcmp(json_member_word(config, key), value) == 0;
 }
 
-/* Only these values are a fence beyond doubt. The hold begins with one of them, and ends with it.
- */
+/* True if a cut-over has changed this server's settings. Only the year-2100 values prove that, and
+ * one of them is set in the cut-over's first step and restored in the last. */
 static bool is_fenced(const json_t *config)
 {
     for (size_t i = 0; i < FENCE_SETTING_COUNT; i++) {
@@ -99,26 +104,30 @@ static bool is_fenced(const json_t *config)
     return false;
 }
 
-/* NULL if the setting is to stay. `old` is NULL without a note. */
+/* Returns the value to restore a setting to, or NULL to leave it. `old` holds the settings saved
+ * before the cut-over; if it is NULL, Apache's defaults are used. */
 static const char *old_value(const struct fence_setting *setting, const json_t *config,
                              const json_t *old, bool replicated)
 {
     bool role = strcmp(setting->key, FENCE_ROLE) == 0;
-    // Without a note, the hold shows which server was the master.
+    // Without saved settings, recognize the former master by the settings with which the cut-over
+    // paused its background work.
     bool held = is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100) &&
                 (is(config, "brokerId", "0") || is(config, FENCE_REVIVALS, "-1"));
     const char *value = old != NULL                     ? json_member_word(old, setting->key)
                         : !held && !setting->everywhere ? ""
                         : role && replicated            ? "SYNC_MASTER"
                                                         : setting->usual;
-    // A replica that has lost an election since is a slave by right.
+    // Restore the role only for broker id 0. A server that has lost an election since the cut-over
+    // must stay a slave.
     bool stays = value[0] == '\0' || strcmp(value, setting->value) == 0 ||
                  strchr(value, '\n') != NULL || !is(config, setting->key, setting->value) ||
                  (role && !is(config, "brokerId", "0"));
     return stays ? NULL : value;
 }
 
-/* One request's body for each level, in the order of sending. */
+/* Returns the bodies of the UPDATE_BROKER_CONFIG requests that restore a server: one per stage of
+ * the cut-over's fence, last stage first. */
 static json_t *changes_of(const json_t *config, const json_t *old, bool replicated)
 {
     json_t *changes = json_array();
@@ -163,7 +172,8 @@ static enum cli_exit plan_server(struct rescue *rescue, const char *broker, cons
     const json_t *old = json_object_get(json_object_get(note->json, "members"), address);
     bool fenced = is(config, "brokerName", broker) && is_fenced(config);
     json_t *changes = fenced ? changes_of(config, old, replicated) : json_array();
-    // Its old role may be back already, by a rescue or an abort that did not finish.
+    // Do not go by brokerRole here, because an unfinished unfence or abort may have restored it
+    // already.
     bool stopped =
         is(config, FENCE_CHECK_BACKS, FENCE_YEAR_2100) && is(config, FENCE_SENDS, FENCE_YEAR_2100);
     json_int_t since = json_member_number(note->json, "position");
@@ -202,7 +212,8 @@ static enum cli_exit plan_server(struct rescue *rescue, const char *broker, cons
 
 /* --- A raftmq source ---------------------------------------------------------------------- */
 
-/* The reply is the group's status. With a row, it lifts that row's fence first. */
+/* Gets the mirror status of a raftmq source group into `reply`. If `row` is given, first lifts the
+ * fence (the block on writes) that the row describes. */
 static enum cli_exit ask_group(struct rescue *rescue, const struct broker_data *group,
                                const json_t *row, struct cli_reply *reply)
 {
@@ -223,7 +234,8 @@ static enum cli_exit ask_group(struct rescue *rescue, const struct broker_data *
                : cli_refused(rescue->cli, group->name, &reply->command);
 }
 
-/* Its fence does not show whether the mirror has switched. */
+/* Adds the row for a raftmq source group whose writes a cut-over has blocked. That needs --force,
+ * because the source cannot tell whether the mirror has already begun to serve clients. */
 static enum cli_exit plan_group(struct rescue *rescue, const struct survey *survey)
 {
     struct cli_reply reply = {0};
@@ -324,7 +336,8 @@ static enum cli_exit send_changes(struct rescue *rescue, struct survey *survey, 
     const json_t *changes = json_object_get(row, "changes");
     struct last_commits commits = {.since = json_member_number(row, "since")};
     bool stopped = json_is_true(json_object_get(row, "stopped"));
-    // A replica may be elected, so it waits until a master has written the markers.
+    // A replica could be elected and repeat the last commits, so it is restored only after a master
+    // has recorded their outcomes.
     bool sure = !stopped || (json_is_true(json_object_get(row, "master"))
                                  ? markers_find(survey, &commits)
                                  : has_free_master(rescue, survey->name));
@@ -332,7 +345,8 @@ static enum cli_exit send_changes(struct rescue *rescue, struct survey *survey, 
     for (size_t i = 0; code == CLI_OK && i < json_array_size(changes); i++) {
         const char *lines = json_string_value(json_array_get(changes, i));
         struct cli_reply reply = {0};
-        // New sends would hide the last commits from a second try.
+        // Record the last commits' outcomes before sends resume, because new messages would hide
+        // those commits from a second attempt.
         if (strstr(lines, FENCE_SENDS) != NULL && !markers_write(survey, &commits)) {
             code = doubt_commits(rescue, survey);
         }
@@ -346,7 +360,8 @@ static enum cli_exit send_changes(struct rescue *rescue, struct survey *survey, 
     return code;
 }
 
-/* Best effort: the next cut-over names a claim that is left. */
+/* Deletes the consumer groups by which cut-overs have claimed the source broker. Failures are
+ * ignored, because the next cut-over reports any claim that is left. */
 static void delete_claims(struct survey *survey)
 {
     const char *name;
@@ -358,7 +373,8 @@ static void delete_claims(struct survey *survey)
         struct cli_reply reply = {0};
         command_init_request(&request, REQUEST_DELETE_SUBSCRIPTIONGROUP, 1);
         command_add(&request, "groupName", slice_text(name));
-        command_add(&request, "cleanOffset", slice_text("true")); // Or it stays at Apache 5.5.
+        // Without this field, Apache 5.5 does not remove the claim.
+        command_add(&request, "cleanOffset", slice_text("true"));
         bool deleted = survey_ask(survey, "its claims", &request, &reply);
         cli_reply_close(&reply);
         if (!deleted) {
@@ -375,8 +391,8 @@ static enum cli_exit restore(struct rescue *rescue, struct survey *survey, json_
                         json_string(code == CLI_OK            ? "restored"
                                     : code == CLI_UNREACHABLE ? "unreachable"
                                                               : "failed"));
-    // raftmq looks at the fence after it has announced the switch, so one of the two sees the
-    // other.
+    // Check again whether raftmq has begun to take over. raftmq announces that before it checks the
+    // source's settings, so in a race at least one side notices the other.
     struct note note = read_note(rescue, broker);
     if (code == CLI_OK && is_switching(&note) && !rescue->options->force) {
         code = cli_fail(

@@ -17,11 +17,13 @@ static const char *const secret_keys[SECRET_COUNT] = {"clusterKeyPath", "adminCr
                                                       "archiveS3TrustFile"};
 
 struct node_init_options {
-    struct change_options change; /* First, for the flags that it brings. */
+    /* Must be the first member, because the CHANGE_FLAG macros use offsets within struct
+     * change_options. */
+    struct change_options change;
     const char *from;
     const char *directory;
     const char *rack;
-    int64_t id; /* 0: the record chooses. */
+    int64_t id; /* The new node's id, or 0 to let the cluster record choose. */
 };
 
 struct joiner {
@@ -30,11 +32,13 @@ struct joiner {
     struct buf model; /* The existing node's broker.conf. */
     struct host client_host;
     struct host raft_host;
-    struct buf secret_names[SECRET_COUNT]; /* Empty: there is nothing to copy. */
+    /* The file name for each of secret_keys, or empty if there is no file to copy. */
+    struct buf secret_names[SECRET_COUNT];
     struct buf secrets[SECRET_COUNT];
 };
 
-/* The last assignment counts. */
+/* Returns a setting's value in the existing node's broker.conf, stored in `value`. The last
+ * assignment wins. */
 static const char *model_value(const struct joiner *joiner, const char *key, struct buf *value)
 {
     struct config_reader reader = {.rest = buf_slice(&joiner->model)};
@@ -50,7 +54,8 @@ static const char *model_value(const struct joiner *joiner, const char *key, str
     return buf_text(value);
 }
 
-/* Of "HOST:CLIENT_PORT:RAFT_PORT" or "HOST:CLIENT_PORT/RAFT_HOST:RAFT_PORT". */
+/* Takes both ports from an entry of the `nodes` setting: "HOST:CLIENT_PORT:RAFT_PORT" or
+ * "HOST:CLIENT_PORT/RAFT_HOST:RAFT_PORT". */
 static bool take_ports(struct slice entry, struct joiner *joiner)
 {
     const uint8_t *slash = memchr(entry.data, '/', entry.size);
@@ -110,7 +115,8 @@ static enum cli_exit read_secret(struct cli *cli, struct joiner *joiner, size_t 
     return CLI_OK;
 }
 
-/* Everything that can be wrong here is found before the record changes. */
+/* Checks the options and reads all input files, so that local errors appear before the cluster
+ * record changes. */
 static enum cli_exit prepare(struct cli *cli, struct joiner *joiner, const char *name)
 {
     const struct node_init_options *options = joiner->options;

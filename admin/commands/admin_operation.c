@@ -1,4 +1,5 @@
-/* raftmq operation, and the commands that start one for a node or the whole cluster. */
+/* raftmq operation lists, follows and cancels changes of the topology. `node decommission` and
+ * `cluster rebalance`, which start such operations, are here too. */
 #include "admin/cluster/node_names.h"
 #include "admin/cluster/operations.h"
 #include "admin/format/output.h"

@@ -15,7 +15,8 @@ static const struct column columns[] = {{"PRODUCER GROUP", "producerGroup"},
                                         {"BROKERS", "brokerCount"},
                                         {"LAST HEARTBEAT", "heartbeatTime"}};
 
-/* A client has one row for all its connections. `known` has the rows by "GROUP CLIENT". */
+/* Merges a producer's connection into its row; a client has one row for all broker groups. `known`
+ * holds the rows under the key "GROUP CLIENT". */
 static void add_connection(json_t *known, const char *group, const struct broker_data *broker,
                            const json_t *connection)
 {
@@ -53,7 +54,8 @@ static enum cli_exit read_group(struct cli *cli, const struct broker_data *broke
     json_t *connections;
     json_object_foreach(json_object_get(table, "data"), group, connections)
     {
-        // Each Java client, consumers too, has this producer for its own purposes.
+        // Hide this group unless it was asked for: every Java client, even a consumer, registers it
+        // for internal use.
         bool wanted = strcmp(group, "CLIENT_INNER_PRODUCER") != 0;
         wanted = only == NULL ? wanted : strcmp(group, only) == 0;
         for (size_t i = 0; wanted && i < json_array_size(connections); i++) {

@@ -1,4 +1,4 @@
-/* raftmq quota list|get|set|delete. */
+/* raftmq quota: shows and changes the limits of users, topics and consumer groups. */
 #include "admin/cluster/copied_change.h"
 #include "admin/format/output.h"
 #include "common/remoting/extension.h"
@@ -15,14 +15,15 @@ struct quota_options {
     const char *broker;
 };
 
-/* One request to each chosen broker group. */
+/* A request that goes to each chosen broker group, and the rows collected from the responses. */
 struct survey {
     struct cli *cli;
     const struct quota_options *options;
     struct command request;
-    json_t *rows; /* By scope, name, limit and value. */
+    json_t *rows; /* The output rows, keyed by scope, name, limit and value. */
     size_t answered;
-    size_t unaware; /* Of those, the groups that do not know the subject. */
+    /* How many of the responding broker groups lack the user, topic or consumer group. */
+    size_t unaware;
 };
 
 static const struct column columns[] = {
@@ -61,7 +62,8 @@ static void add_number(json_t *row, const char *key, json_int_t number)
     json_object_set_new(row, key, json_integer(json_member_number(row, key) + number));
 }
 
-/* Broker groups that agree on a limit share a row. */
+/* Adds one broker group's limit and its use to the rows. Groups that agree on a limit share a
+ * row. */
 static void add_row(struct survey *survey, const json_t *subject, const char *name,
                     const json_t *limit)
 {
@@ -93,7 +95,8 @@ static enum cli_exit ask_group(struct survey *survey, const struct broker_data *
 {
     struct cli_reply reply = {0};
     enum cli_exit code = ask_leader(survey->cli, broker, &survey->request, &reply);
-    // Only the rehearsal of new limits has a result. That of a deletion shows what is there.
+    // The dry run of a deletion returns no body, unlike that of new limits, so list the present
+    // quotas instead.
     if (code == CLI_OK && survey->request.code == REQUEST_RAFTMQ_SET_QUOTA &&
         reply.command.body.size == 0) {
         struct command listing;
@@ -125,7 +128,9 @@ static enum cli_exit ask_all(struct survey *survey)
     FAN_OUT(group, &fan)
     {
         fan_note(&fan, ask_group(survey, group));
-        fan.persists = fan.answered > 0; // Stopping now would leave the cluster more divided.
+        // Once any group has answered, continue after a rejection: stopping would leave more groups
+        // with different quotas.
+        fan.persists = fan.answered > 0;
     }
     enum cli_exit code = survey->request.code == REQUEST_RAFTMQ_SET_QUOTA
                              ? copied_change_end(&fan)

@@ -1,4 +1,5 @@
-/* raftmq cluster restart: one node after the other, by the operator's own command. */
+/* raftmq cluster restart: a rolling restart. It drains each node in turn, runs the operator's
+ * restart command, and waits until the cluster is healthy. */
 #include "admin/cluster/replica_status.h"
 #include "admin/findings/of_record.h"
 #include "admin/format/output.h"
@@ -27,8 +28,8 @@ struct restart {
     struct cli *cli;
     struct cli quiet;
     const struct restart_options *options;
-    uint64_t deadline_ms; /* Of the step under way. */
-    char why[256];        /* The last reason to wait. */
+    uint64_t deadline_ms; /* The monotonic time at which the current wait for a node fails. */
+    char why[256]; /* The latest reason why the restart cannot go on, for the error message. */
 };
 
 static void begin_step(struct restart *restart)
@@ -43,8 +44,8 @@ static bool may_wait(const struct restart *restart)
     return clock_monotonic_ms(clock_system()) < restart->deadline_ms;
 }
 
-/* As `cluster status` judges, except that a restart may be the remedy for the archive, and that
- * missing replicas do not return by waiting. */
+/* Judges health like `cluster status`, but ignores archive problems, which a restart may fix, and
+ * missing replicas, which waiting does not bring back. */
 static bool is_healthy(struct restart *restart)
 {
     struct brokers brokers;
@@ -71,7 +72,8 @@ static bool is_healthy(struct restart *restart)
     return healthy;
 }
 
-/* When the replica at an address was started, as text; NULL if it does not say. */
+/* Returns the start time of the replica at `address` as a JSON string, or NULL if it does not
+ * report one. */
 static json_t *boot_time(struct restart *restart, const char *address)
 {
     struct command request;
@@ -93,7 +95,8 @@ static enum cli_exit drain(struct restart *restart, char *id, bool on)
     snprintf(refresh, sizeof refresh, "--client-refresh=%lld",
              (long long)restart->options->refresh_s);
     snprintf(within, sizeof within, "--within=%lld", (long long)restart->options->within_s);
-    // A group of one or two voters has no majority during any restart; is_healthy() has judged.
+    // Pass --force, because a group of one or two voters loses its majority in any restart.
+    // is_healthy() has already checked the cluster.
     const char *const words[] = {"node",  "drain", id,  "--force", on ? "--wait" : "--undo",
                                  refresh, within,  NULL};
     struct cli cli = *restart->cli;
@@ -101,7 +104,8 @@ static enum cli_exit drain(struct restart *restart, char *id, bool on)
     return cli_run(&cli, words);
 }
 
-/* The node's id and host are data from the cluster, so they travel as variables, not as code. */
+/* Runs the operator's restart command. The node's id and host come from the cluster, so they are
+ * passed in environment variables and never as shell code. */
 static enum cli_exit run_command(struct restart *restart, const char *id, const char *address)
 {
     struct cli *cli = restart->cli;
@@ -147,7 +151,8 @@ static enum cli_exit await_return(struct restart *restart, const char *id, const
         }
     } while (may_wait(restart));
     struct cli teller = *restart->cli;
-    teller.denial = NULL; // The general advice for a denial would hide the reason.
+    // Otherwise cli_fail() would replace the reason with its general advice about denied access.
+    teller.denial = NULL;
     return cli_fail(&teller, CLI_FAILED, "node %s is not back: %s", id, restart->why);
 }
 
@@ -164,7 +169,7 @@ static enum cli_exit restart_node(struct restart *restart, const json_t *node)
     }
     output_line(cli->err, "node %s: draining", id);
     enum cli_exit code = drain(restart, id, true);
-    // Another node may have failed during the drain.
+    // Check the cluster's health again, since another node may have failed during the drain.
     while (code == CLI_OK && !is_healthy(restart)) {
         code = may_wait(restart)
                    ? code
@@ -248,7 +253,8 @@ static enum cli_exit restart_all(struct cli *cli, const struct restart_options *
     return code;
 }
 
-/* Until the last node has restarted, some nodes know one secret and some the other. */
+/* With --new-credentials, a denied request is repeated with the new secret, because the nodes have
+ * different secrets until the last has restarted. */
 static enum cli_exit run_restart(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct restart_options *options = opaque;

@@ -1,6 +1,7 @@
-/* raftmq support-bundle: the state of a cluster in one file.
+/* raftmq support-bundle: writes the state of a cluster to one file.
  *
- * It collects only what is listed here, and nothing here returns a secret or a message. */
+ * It runs only the commands and requests listed in this file, none of which returns a secret or a
+ * message. */
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
@@ -112,7 +113,8 @@ static enum cli_exit run_bundle(struct cli *cli, const void *options, char **arg
     }
     const json_t *groups = json_object_get(json_object_get(bundle, "cluster status"), "output");
     json_object_set_new(bundle, "nodes", collect_nodes(cli, groups));
-    cli->denial->told = false; // The bundle has had it, not the operator.
+    // Any denial so far was reported only into the bundle, so report it to the operator too.
+    cli->denial->told = false;
     enum cli_exit code = groups_check_access(cli, groups, CLI_FAILED);
     code = code == CLI_OK ? write_bundle(cli, path, bundle) : code;
     if (code == CLI_OK) {

@@ -1,4 +1,5 @@
-/* Every broker group first rehearses the deletion, which gives the plan. A dry run ends there. */
+/* A topic is deleted in two rounds. First every broker group rehearses the deletion and counts the
+ * messages that would be lost. Then the groups delete it, unless this is a dry run. */
 #include "admin/commands/admin_topic_delete.h"
 
 #include "admin/cluster/fan_out.h"
@@ -32,13 +33,15 @@ struct deletion {
     struct command request;
     struct fan_out fan;
     bool routed;
-    bool asks;    /* Before it deletes messages. */
-    json_t *plan; /* A row by the name of each broker group that has the topic. */
-    json_t *rows; /* Those that were carried out. */
+    bool asks; /* Ask the user for confirmation before deleting messages. */
+    /* Maps each broker group that has the topic to a row of what the deletion would remove. */
+    json_t *plan;
+    json_t *rows; /* The rows of `plan` for the broker groups where the deletion succeeded. */
     struct spread spread;
 };
 
-/* From a broker that cannot rehearse. Counting needs rights that deleting does not. */
+/* Counts the topic's messages with separate requests, for a broker that cannot rehearse a deletion.
+ * Failures are ignored, because counting needs rights that deleting does not. */
 static json_t *count_by_asking(const struct deletion *deletion, const struct broker_data *group)
 {
     struct cli quiet = cli_quiet(deletion->cli);
@@ -101,7 +104,8 @@ static enum cli_exit plan_at(struct deletion *deletion, const struct broker_data
     return code;
 }
 
-/* The other broker groups keep the topic, so this one must also leave its route. */
+/* Deletes the topic in one broker group only. The other groups keep the topic, so this group must
+ * also be removed from the topic's route. */
 static enum cli_exit leave_group(struct cli *cli, const char *topic,
                                  const struct broker_data *group)
 {
@@ -148,7 +152,8 @@ static enum cli_exit delete_at(struct deletion *deletion, const struct broker_da
     return code;
 }
 
-/* Returns whether the record has taken the deletion for the broker groups that are down. */
+/* Deletes the topic's route, and asks the cluster record to delete the topic later in the broker
+ * groups that are down. Returns true if the record accepted that. */
 static bool finish_everywhere(struct deletion *deletion)
 {
     struct cli *cli = deletion->cli;
@@ -157,7 +162,9 @@ static bool finish_everywhere(struct deletion *deletion)
         fan_has_result(fan) &&
         spread_to_rest(cli, &deletion->spread, SPREAD_TOPIC_DELETION, slice_text(deletion->topic));
     if ((fan->code == CLI_OK || recorded) && !cli->dry_run) {
-        struct command request; // After the brokers, which would register the topic again.
+        // Delete the route only after the brokers have deleted the topic, or they would register it
+        // again.
+        struct command request;
         command_init_request(&request, REQUEST_DELETE_TOPIC_IN_NAMESRV, 1);
         command_add(&request, "topic", slice_text(deletion->topic));
         if (call_all_nameservers(cli, &request) == 0) {
@@ -168,7 +175,8 @@ static bool finish_everywhere(struct deletion *deletion)
     return recorded;
 }
 
-/* Without a route or a broker group that has it, only one that was not reached can. */
+/* False if the topic certainly does not exist: it has no route, no responding broker group has it,
+ * and no unreachable group may have it. */
 static bool may_exist(struct deletion *deletion)
 {
     struct fan_out *fan = &deletion->fan;
@@ -183,8 +191,9 @@ static bool may_exist(struct deletion *deletion)
     return found;
 }
 
-/* The record may have been giving these groups a topic that a send had just created. It stops when
- * no group has the topic any more. */
+/* Repeats the deletion in the broker groups that lacked the topic during the rehearsal. The cluster
+ * record may meanwhile have copied a newly auto-created topic to them; it stops once no group has
+ * the topic. */
 static void delete_again_where_it_was_not(struct deletion *deletion)
 {
     struct fan_out *fan = &deletion->fan;
@@ -271,7 +280,7 @@ enum cli_exit run_topic_delete(struct cli *cli, const void *opaque, char **argum
     for (const struct broker_data *group; begun && (group = fan_next(fan)) != NULL;) {
         fan_note(fan, plan_at(&deletion, group));
     }
-    // One rejection keeps the deletion from all.
+    // If any broker group rejected the rehearsal, the topic is deleted nowhere.
     enum cli_exit code = begun && fan_has_result(fan) ? carry_out(&deletion) : fan->code;
     output_changes(cli, deletion.rows, columns, OUTPUT_COUNT(columns));
     json_decref(deletion.plan);

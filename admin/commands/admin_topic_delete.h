@@ -1,4 +1,4 @@
-/* raftmq topic delete. */
+/* raftmq topic delete, for the command table in admin_topic.c. */
 #ifndef ADMIN_COMMANDS_ADMIN_TOPIC_DELETE_H
 #define ADMIN_COMMANDS_ADMIN_TOPIC_DELETE_H
 

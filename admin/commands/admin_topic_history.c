@@ -1,4 +1,5 @@
-/* raftmq topic: purge, usage. */
+/* raftmq topic purge deletes a topic's messages, and raftmq topic usage shows the space that topics
+ * take. */
 #include "admin/cluster/fan_out.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
@@ -47,7 +48,8 @@ static const struct column usage_columns[] = {{"TOPIC", "topic"},
                                               {"STORE-BYTES", "storeBytes"},
                                               {"ARCHIVE-BYTES", "archiveBytes"}};
 
-/* *object is the response's body, and the caller's. */
+/* Sets *object to the response's JSON body, which the caller frees. With `once`, the request is not
+ * retried after an unknown outcome. */
 static enum cli_exit ask_object(struct cli *cli, const struct broker_data *group,
                                 const struct command *request, bool once, json_t **object)
 {
@@ -90,7 +92,8 @@ static enum cli_exit purge_group(struct cli *cli, const struct broker_data *grou
                                  const struct command *request, json_t *rows)
 {
     json_t *row;
-    // A repetition of --all would also take what has arrived since.
+    // Never retry a real purge, because a repeated --all would also delete messages that have
+    // arrived since.
     enum cli_exit code = ask_object(cli, group, request, !cli->dry_run, &row);
     if (code == CLI_OK) {
         json_object_set_new(row, "broker", json_slice(group->name));

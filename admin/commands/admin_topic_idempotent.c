@@ -1,5 +1,6 @@
-/* raftmq topic idempotent: gives all broker groups of a topic the same homes for its keys, and
- * never while one of them has others (decision 0103). An interrupted run can be repeated. */
+/* raftmq topic idempotent: sets a topic's homes, the broker groups that deduplicate its idempotency
+ * keys. All groups get the same homes, and the command fails if one already has different ones
+ * (decision 0103). An interrupted run can be repeated. */
 #include "admin/cluster/topic_places.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
@@ -20,7 +21,7 @@ struct setup {
     struct cli *cli;
     const struct idempotent_options *options;
     struct topic_places places;
-    int64_t window_s; /* 0 with --off. */
+    int64_t window_s; /* How long idempotency keys are remembered, or 0 with --off. */
     struct buf homes;
 };
 
@@ -59,7 +60,8 @@ static enum cli_exit write_each(const struct setup *setup, const char *changes, 
     return code;
 }
 
-/* One rejection keeps the change from all. */
+/* Changes the topic's attributes in all its broker groups. A dry run comes first, so if one group
+ * rejects the change, none gets it. */
 static enum cli_exit write_all(const struct setup *setup, const char *changes, const char *flag)
 {
     struct cli *cli = setup->cli;
@@ -76,7 +78,8 @@ static enum cli_exit write_all(const struct setup *setup, const char *changes, c
                : cli_fail(cli, code, "some broker groups lack the change; repeat the command");
 }
 
-/* Lists the holders that `wanted` names, or else all that take messages, sorted by name. */
+/* Fills setup->homes, sorted by name, with the broker groups in `wanted`, or if that is empty with
+ * all groups that accept the topic's messages. */
 static enum cli_exit choose_homes(struct setup *setup, struct slice wanted)
 {
     HOLDERS_FOREACH(place, setup)
@@ -101,7 +104,8 @@ static enum cli_exit choose_homes(struct setup *setup, struct slice wanted)
                           setup->places.topic);
 }
 
-/* `present` are the homes that some broker group has already. */
+/* Chooses the broker groups that will deduplicate keys, and fails if any group already has a
+ * different list. `present` is the list that some group already has, or empty. */
 static enum cli_exit agree_on_homes(struct setup *setup, struct slice present)
 {
     struct buf given = {0};
@@ -147,7 +151,8 @@ static enum cli_exit turn_on(struct setup *setup)
     struct buf changes = {0};
     buf_printf(&changes, "+" ATTRIBUTE_HOMES "=%s", buf_text(&setup->homes));
     code = write_all(setup, buf_text(&changes), FIELD_HOMES_AGREED);
-    // Only now may any take keys: of two commands with different homes, one has failed.
+    // Setting the window enables idempotency keys, so it comes only after all groups have the same
+    // homes. Of two concurrent commands with different homes, one has failed by now.
     if (code == CLI_OK && !cli->dry_run) {
         buf_printf(&changes, ",+" ATTRIBUTE_KEY_WINDOW "=%lld", (long long)setup->window_s);
         code = write_all(setup, buf_text(&changes), NULL);
@@ -156,7 +161,8 @@ static enum cli_exit turn_on(struct setup *setup)
     return code;
 }
 
-/* Without a record, a home that is down may be in no list, and would return with its keys. */
+/* Fails if a broker group that deduplicates keys is not in the cluster's list. Without a cluster
+ * record, a group that is down may be unlisted, and would return with its old keys. */
 static enum cli_exit check_homes_listed(const struct setup *setup)
 {
     HOLDERS_FOREACH(place, setup)
@@ -232,7 +238,8 @@ static enum cli_exit run(struct cli *cli, const void *options, char **arguments)
         return code;
     }
     code = topic_places_open(cli, arguments[0], NULL, &setup.places);
-    // A broker group that does not respond may have other homes.
+    // Every broker group must respond, because a silent one might assign the keys to different
+    // groups.
     for (size_t i = 0; code == CLI_OK && i < setup.places.count; i++) {
         code = topic_place_read(cli, arguments[0], &setup.places.places[i]);
     }

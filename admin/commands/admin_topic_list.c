@@ -65,7 +65,8 @@ enum cli_exit topic_queues_at(struct cli *cli, const char *topic, const struct b
     return code;
 }
 
-/* Has `topic delete --broker` left this entry in a nameserver that cannot drop it? */
+/* True if the group's entry in the route is stale: `topic delete --broker` removed the topic there,
+ * but the nameserver cannot drop a single entry. */
 static bool is_leftover(struct cli *cli, const char *topic, const struct route *route,
                         const struct broker_data *group)
 {
@@ -80,7 +81,8 @@ static bool is_leftover(struct cli *cli, const char *topic, const struct route *
     return place.state == PLACE_ABSENT;
 }
 
-/* Give a queue's row the topic's settings there, and each consumer group's lag in it. */
+/* Adds to a queue's row the topic's settings in that broker group, and each consumer group's lag in
+ * the queue. */
 static void add_detail(json_t *row, json_t *detail)
 {
     static const char *const settings[] = {"readQueues", "writeQueues", "perm", "order",
@@ -99,7 +101,8 @@ static void add_detail(json_t *row, json_t *detail)
     json_object_set_new(row, "consumers", consumers);
 }
 
-/* Sets *withheld if the user may not see a consumer group. */
+/* Appends the topic's queues in one broker group to `rows`. Sets *withheld if the user lacks the
+ * right to see one of its consumer groups. */
 static enum cli_exit describe_at(struct cli *cli, const char *topic,
                                  const struct broker_data *group, json_t *rows, bool *withheld)
 {
@@ -122,7 +125,7 @@ static enum cli_exit describe_at(struct cli *cli, const char *topic,
     return code;
 }
 
-/* Takes rows, and prints nothing if there are none. */
+/* Prints `rows` as a table unless there are none, and frees them. */
 static void print_section(FILE *out, json_t *rows, const struct column *columns, size_t count)
 {
     if (json_array_size(rows) > 0) {

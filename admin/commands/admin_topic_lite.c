@@ -24,7 +24,8 @@ static const struct column columns[] = {{"LITE TOPIC", "name"},
                                         {"LAST MESSAGE", "lastTime"},
                                         {"SUBSCRIBER", "subscriber"}};
 
-/* One for each consumer group, or one without. */
+/* Appends a lite topic's rows: one per consumer group, or a single row if it has no consumer
+ * group. */
 static void add_rows(json_t *rows, json_t *queue, const struct broker_data *broker)
 {
     json_t *groups = json_incref(json_object_get(queue, "groups"));
@@ -38,7 +39,8 @@ static void add_rows(json_t *rows, json_t *queue, const struct broker_data *brok
     json_decref(groups);
 }
 
-/* *page stays NULL if the broker group lacks the topic. */
+/* Reads one page of lite topics into *page, which stays NULL if the broker group lacks the
+ * topic. */
 static enum cli_exit read_page(struct cli *cli, const struct broker_data *broker, const char *topic,
                                const struct lite_options *options, json_t **page)
 {
@@ -62,7 +64,8 @@ static enum cli_exit read_page(struct cli *cli, const struct broker_data *broker
     return code;
 }
 
-/* Adds to *count how many the broker group has in all; that stays negative without the topic. */
+/* Appends a broker group's lite topics to `rows`, up to --max, and adds their total number to
+ * *count. *count stays negative until a broker group has the topic. */
 static enum cli_exit read_broker(struct cli *cli, const struct broker_data *broker,
                                  const char *topic, const struct lite_options *options,
                                  json_t *rows, int64_t *count)
@@ -90,7 +93,8 @@ static enum cli_exit read_broker(struct cli *cli, const struct broker_data *brok
     return code;
 }
 
-/* Keeps the rows of the first names; true if there are that many. */
+/* Keeps only the rows of the first `names` lite topics. Returns true if there were at least that
+ * many. */
 static bool keep_first(json_t *rows, int64_t names)
 {
     size_t end = 0;

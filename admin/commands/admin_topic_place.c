@@ -14,7 +14,7 @@
 
 enum {
     NOT_GIVEN = -1,
-    GRACE_DEFAULT_S = 35, /* Clients ask for routes every 30 seconds. */
+    GRACE_DEFAULT_S = 35, /* Slightly longer than the 30 seconds between a client's route polls. */
     POLL_MS = 500,
 };
 
@@ -28,7 +28,7 @@ struct place_options {
     bool yes;
 };
 
-/* One run of a command. */
+/* The state of one run of topic expand, resize or withdraw. */
 struct change {
     struct cli *cli;
     const struct place_options *options;
@@ -42,7 +42,8 @@ static const struct column plan_columns[] = {{"TOPIC", "topic"},
                                              {"FROM", "fromQueues"},
                                              {"TO", "toQueues"}};
 
-/* The first and last are not counts of what keeps a topic. */
+/* All columns but the first and last count things that a topic's withdrawal waits for.
+ * describe_remains() relies on that. */
 static const struct column remains_columns[] = {
     {"BROKER", "broker"},           {"UNREAD", "unread"},   {"UNACKED", "unacknowledged"},
     {"UNCONSUMED", "unconsumed"},   {"RETRIES", "retries"}, {"DELAYED", "delayed"},
@@ -57,8 +58,9 @@ static const struct column lag_columns[] = {{"BROKER", "broker"},
 
 /* --- Plans -------------------------------------------------------------------------------- */
 
-/* Read the topic from all broker groups. Those that the command may change must respond, unless
- * they are wholly down; the command then changes the others, and fails in the end. */
+/* Reads the topic from all broker groups. Each group that the command may change must respond. The
+ * exception is a group with no replica up, if --broker does not name it: the command then changes
+ * the others, and fails at the end. */
 static enum cli_exit change_open(struct change *change, const char *topic)
 {
     struct cli *cli = change->cli;
@@ -102,7 +104,8 @@ static void plan_add(json_t *plan, const struct topic_place *place, const char *
                                           "fromQueues", writable(place), "toQueues", queues));
 }
 
-/* Print the plan, which it takes. CLI_OK: it may be carried out, unless this is a dry run. */
+/* Prints and frees the plan. Fails if the plan would move ordering keys to other queues, unless
+ * --move-keys or --dry-run was given. */
 static enum cli_exit plan_confirm(const struct change *change, json_t *plan)
 {
     struct cli *cli = change->cli;
@@ -139,7 +142,8 @@ static enum cli_exit require_drain(struct cli *cli, const struct topic_place *pl
 
 /* --- expand and resize -------------------------------------------------------------------- */
 
-/* A withdrawal is cancelled only where --broker says so. */
+/* True if `topic expand` should add the topic to this broker group. A group from which the topic is
+ * being withdrawn gets it back only if --broker names it. */
 static bool gets_topic(const struct change *change, const struct topic_place *place)
 {
     const char *broker = change->options->broker;
@@ -230,8 +234,8 @@ static enum cli_exit resize(struct change *change)
 
 /* --- remains ------------------------------------------------------------------------------ */
 
-/* Of a topic, or of everything if that is NULL. The caller frees *remains, which is NULL after a
- * failure or if the broker group lacks the topic. */
+/* Reads what deleting `topic`, or all topics if that is NULL, would lose in one broker group. The
+ * caller frees *remains, which is NULL after a failure or if the group lacks the topic. */
 static enum cli_exit remains_read(struct cli *cli, const struct broker_data *broker,
                                   const char *topic, json_t **remains)
 {
@@ -332,7 +336,8 @@ static void describe_remains(const json_t *remains, struct buf *text)
     }
 }
 
-/* One look at a topic that is being withdrawn. `told` is the last progress that was reported. */
+/* Checks once whether the topic has left the broker group, and prints what the withdrawal still
+ * waits for. `told` holds the last such text, so that it is not repeated. */
 static enum cli_exit poll_withdrawal(const struct change *change, struct topic_place *place,
                                      struct buf *told, bool *gone)
 {
@@ -358,7 +363,8 @@ static enum cli_exit poll_withdrawal(const struct change *change, struct topic_p
     return code;
 }
 
-/* It waits through elections. */
+/* Waits until the topic has left the broker group or --wait has expired. It keeps polling while the
+ * group is unreachable, as during an election. */
 static enum cli_exit await_gone(const struct change *change, struct topic_place *place)
 {
     int64_t wait_s = change->options->wait_s;
@@ -382,7 +388,8 @@ static enum cli_exit await_gone(const struct change *change, struct topic_place 
     return code;
 }
 
-/* Read queues still accept sends, so producers do not fail while they learn the new route. */
+/* Sets the topic's write queues in this broker group to 0 and marks it for withdrawal. The read
+ * queues still accept sends, so producers do not fail while they learn the new route. */
 static enum cli_exit begin_withdrawal(const struct change *change, const struct topic_place *place)
 {
     struct cli *cli = change->cli;
@@ -402,7 +409,8 @@ static enum cli_exit begin_withdrawal(const struct change *change, const struct 
     return code;
 }
 
-/* Such a topic may be kept for more than its consumers, who are all that a withdrawal waits for. */
+/* Requires --yes for a topic with its own retention. A withdrawal waits only for consumers, so it
+ * would delete consumed messages that the retention is meant to keep. */
 static enum cli_exit retention_confirm(const struct change *change, const struct topic_place *place)
 {
     uint64_t ms;

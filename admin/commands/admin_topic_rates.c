@@ -12,10 +12,11 @@ enum { STEPS_MAX = 24, STEP_MS_MAX = 86400000 };
 static const char *const spans[] = {"minute", "hour", "day"};
 enum { SPAN_COUNT = OUTPUT_COUNT(spans) };
 
-/* Newest step first. */
+/* A topic's message rates over a minute, an hour or a day, in steps with the newest first. */
 struct trend {
     json_int_t step_ms;
-    json_int_t known_ms; /* By the replica that has run longest. */
+    /* How far back the rates are known, by the replica that has run longest. */
+    json_int_t known_ms;
     size_t count;
     double in[STEPS_MAX];
     double out[STEPS_MAX];
@@ -51,7 +52,8 @@ static void add_replica(struct totals *totals, json_t *counted)
     }
 }
 
-/* Followers serve consumers too, and each has counted the sends of its time as the leader. */
+/* Adds up the rates of all replicas of a broker group, because followers serve consumers too, and
+ * each replica has counted the sends from its own time as leader. */
 static enum cli_exit add_group(struct cli *cli, const struct broker_data *group, const char *topic,
                                struct totals *totals)
 {

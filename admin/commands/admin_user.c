@@ -1,4 +1,5 @@
-/* raftmq user: replicated users. Secrets pass through files, never through arguments or output. */
+/* raftmq user: manages the users that the broker groups replicate. Secrets pass through files,
+ * never through arguments or output. */
 #include "admin/cluster/fan_out.h"
 #include "admin/cluster/users.h"
 #include "admin/format/output.h"
@@ -17,7 +18,8 @@ struct user_options {
     bool prune;
 };
 
-/* The file is written first, so that a repeated command sends the same secret. */
+/* Adds the secret from a credentials file to `info`, generating the file if it is absent. The file
+ * is written before the request is sent, so that a repeated command sends the same secret. */
 static enum cli_exit add_secret(struct cli *cli, const char *path, const char *name, json_t *info)
 {
     struct credentials credentials;
@@ -113,7 +115,8 @@ static enum cli_exit run_list(struct cli *cli, const void *options, char **argum
     return list(cli, options, arguments[0]);
 }
 
-/* Shows the user who would go. Quiet, because Update does not imply Get. */
+/* The dry run of `user delete`, which also lists the user. A failed listing is not reported,
+ * because a caller may have the Update right without Get. */
 static enum cli_exit preview_delete(struct cli *cli, const void *options, char **arguments)
 {
     enum cli_exit code = run_delete(cli, options, arguments);

@@ -1,4 +1,4 @@
-/* raftmq version. */
+/* raftmq version: prints this program's version, and with --nodes that of each node. */
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 

@@ -29,7 +29,7 @@ void dev_fault_show(struct dev_fault_plan *plan, const char *directory, int node
     if (out == NULL && fseek(log, 0, SEEK_END) == 0) {
         plan->shown[node] = ftell(log);
     }
-    // A line without its end is still being written.
+    // Stop before a line without a newline, because the node is still writing it.
     while (out != NULL && fseek(log, plan->shown[node], SEEK_SET) == 0 &&
            fgets(line, sizeof line, log) != NULL && !feof(log)) {
         plan->shown[node] = ftell(log);

@@ -10,16 +10,18 @@
 
 struct dev_fault_plan {
     struct random random;
-    uint64_t period_ms;          /* Between kills, on average; 0: none. */
-    uint64_t due_ms;             /* Monotonic; 0: not drawn yet. */
-    long shown[MEMBERS_MAX + 1]; /* Bytes of each node's log. */
+    uint64_t period_ms; /* The average time between kills of a leader, or 0 for no kills. */
+    uint64_t due_ms; /* The monotonic time of the next kill, or 0 if it has not been chosen yet. */
+    /* How many bytes of each node's log file have been scanned for faults. */
+    long shown[MEMBERS_MAX + 1];
 };
 
-/* The number of the broker group whose leader is to die now, or -1. Call it while all is well. */
+/* Returns the number of the broker group whose leader should be killed now, or -1. Call it only
+ * while all nodes are running. */
 int dev_fault_next_kill(struct dev_fault_plan *plan, uint64_t now_ms, int group_count);
 
-/* Copies the fault lines that a node has logged since the last call. With out NULL it skips them.
- */
+/* Copies to `out` the fault lines that a node has logged since the last call. If `out` is NULL,
+ * skips them. */
 void dev_fault_show(struct dev_fault_plan *plan, const char *directory, int node, FILE *out);
 
 #endif

@@ -54,7 +54,8 @@ static bool read_default(struct cli *cli, const struct broker_data *broker, uint
     return known;
 }
 
-/* `queue` is a row of topic_queues_at(). -1: unknown. */
+/* Returns how many messages of a queue were stored before `time_ms`, or -1 if that is unknown.
+ * `queue` is a row from topic_queues_at(). */
 static int64_t count_before(struct cli *cli, const char *topic, const struct broker_data *broker,
                             const json_t *queue, int64_t time_ms)
 {

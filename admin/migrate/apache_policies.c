@@ -26,13 +26,13 @@ static bool denies(const json_t *entry)
     return strcasecmp(json_member_word(entry, "decision"), "Deny") == 0;
 }
 
-/* Addresses from `first` to `last`. */
+/* A range of IPv4 addresses, from `first` to `last` inclusive. */
 struct network {
     uint32_t first;
     uint32_t last;
 };
 
-/* An entry without addresses has one network, of all. */
+/* A policy entry without source addresses counts as one network that covers all addresses. */
 static size_t network_count(const json_t *entry)
 {
     size_t count = json_array_size(json_object_get(entry, "sourceIps"));
@@ -58,7 +58,7 @@ static struct network network_of(const json_t *entry, size_t index)
 
 enum overlap { OVERLAP_NONE, OVERLAP_SOME, OVERLAP_ALL };
 
-/* How many of the Allow's addresses the Deny has. */
+/* Tells whether the Deny entry covers none, some or all of the Allow entry's source addresses. */
 static enum overlap overlap_of(const json_t *allow, const json_t *deny)
 {
     bool any = false;
@@ -76,7 +76,8 @@ static enum overlap overlap_of(const json_t *allow, const json_t *deny)
     return all ? OVERLAP_ALL : any ? OVERLAP_SOME : OVERLAP_NONE;
 }
 
-/* The actions of those Deny entries for the Allow's resource that overlap it so far. */
+/* Returns, as bits, the actions of the Deny entries for the same resource as `allow` whose
+ * addresses overlap its own to the degree `overlap`. */
 static unsigned denied_actions(const json_t *entries, const json_t *allow, enum overlap overlap)
 {
     unsigned bits = 0;

@@ -38,7 +38,8 @@ static size_t choose_queues(const struct survey *survey, struct cursor *cursors)
     return count;
 }
 
-/* False when there is no more to read in this queue. */
+/* Pulls once from a queue and adds the result to the sample. Returns false when the queue has no
+ * more to read. */
 static bool read_some(struct survey *survey, struct cursor *cursor, struct sample *sample)
 {
     static const char what[] = "its messages";

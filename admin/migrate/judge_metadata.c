@@ -1,4 +1,4 @@
-/* A source's topics, consumer groups and users against raftmq's rules for them. */
+/* Checks a source broker's topics, consumer groups and users against raftmq's rules and limits. */
 #include "admin/format/output.h"
 #include "admin/migrate/verdicts.h"
 #include "common/base/decimal.h"
@@ -15,7 +15,8 @@
 enum {
     PAIRS_OF_GROUP_MAX = 1024 * 1024,
     REGISTRATION_MAX = 14 * 1024 * 1024,
-    REGISTRATION_PER_TOPIC = 165, /* Bytes, besides twice the name. */
+    /* The bytes that a topic adds to a nameserver registration, in addition to twice its name. */
+    REGISTRATION_PER_TOPIC = 165,
     RETRY_QUEUES_MAX = 1024,
     USERS_OF_GROUP_MAX = 4096,
     ENTRIES_MAX = 1024,
@@ -167,7 +168,8 @@ void judge_topics(struct verdicts *verdicts, const struct survey *source, const 
 
 /* --- Consumer groups ---------------------------------------------------------------------- */
 
-/* NULL, or why raftmq rejects it; static text. */
+/* Returns static text that says why raftmq would reject this consumer group's configuration, or
+ * NULL if it is valid. */
 static const char *group_fault(const json_t *json)
 {
     char *text = json_dumps(json, JSON_COMPACT | JSON_ENCODE_ANY);

@@ -1,5 +1,5 @@
-/* A source's settings against raftmq's. Source: BrokerConfig, MessageStoreConfig and AuthConfig
- * (RocketMQ 4.9 to 5.5). */
+/* Checks a source broker's settings against raftmq's. The keys are those of Apache's BrokerConfig,
+ * MessageStoreConfig and AuthConfig (RocketMQ 4.9 to 5.5). */
 #include "admin/format/output.h"
 #include "admin/migrate/verdicts.h"
 #include "common/base/config_syntax.h"
@@ -12,7 +12,7 @@ enum { LEVELS_MAX = 64, LEVEL_MAX_S = 366 * 86400, TIMER_MAX_S = 366 * 86400 };
 
 enum comparison { DIFFERS, LARGER, LONGER, ENABLED, LEVELS };
 
-/* Settings that both have. `usual` is raftmq's default. */
+/* Settings that both Apache RocketMQ and raftmq have. `usual` is raftmq's default. */
 static const struct shared {
     const char *key;
     const char *usual;
@@ -42,7 +42,8 @@ static const struct shared {
     {"regionId", "DefaultRegion", DIFFERS, "Clients are told another region."},
 };
 
-/* Settings that raftmq lacks. One counts if it has `value`, or with a leading "!" any other. */
+/* Apache settings that raftmq lacks. A setting is reported if the source has `value` for it, or any
+ * other value if `value` begins with "!". */
 static const struct feature {
     const char *key;
     const char *value;
@@ -106,7 +107,8 @@ static const struct feature {
      "Measure with raftmq bench send."},
 };
 
-/* In seconds, separated by spaces, so that 60s equals 1m. False if raftmq would reject them. */
+/* Rewrites a messageDelayLevel list in seconds, so that 60s compares equal to 1m. Returns false if
+ * raftmq would reject the list. */
 static bool normalize_levels(const char *text, struct buf *out)
 {
     static const char units[] = "smhd";
@@ -137,7 +139,8 @@ static bool levels_differ(const char *theirs, const char *ours, bool *possible)
     return differ;
 }
 
-/* *possible: raftmq could be given the source's value. */
+/* True if the source's value of a setting conflicts with raftmq's. *possible says whether raftmq
+ * could be given the source's value. */
 static bool conflicts(const struct shared *rule, const char *theirs, const char *ours,
                       bool *possible)
 {
@@ -153,7 +156,7 @@ static bool conflicts(const struct shared *rule, const char *theirs, const char 
         *possible = their_number <=
                     (strcmp(rule->key, "maxMessageSize") == 0 ? MESSAGE_BODY_MAX : TIMER_MAX_S);
         return numbers && their_number > our_number;
-    case LONGER: // 0 is for ever.
+    case LONGER: // A retention of 0 means forever.
         return numbers && our_number != 0 && (their_number > our_number || their_number == 0);
     case ENABLED:
         return strcasecmp(theirs, "true") == 0 && strcasecmp(ours, "true") != 0;

@@ -37,7 +37,8 @@ static void count_queues(const struct survey *survey, json_t *lags, json_t *row)
     }
     json_object_foreach(survey->queues, key, value)
     {
-        // A retry has a consumer, even if that has yet to commit its first offset.
+        // Messages in a retry topic count as unread even before its consumer group commits a first
+        // offset.
         if (json_object_get(consumed, key) == NULL && topic_is_retry(slice_text(key))) {
             unread += add_lag(lags, survey, topic_group(slice_text(key)), key, NULL);
         } else if (json_object_get(consumed, key) == NULL) {
@@ -53,7 +54,9 @@ static void count_queues(const struct survey *survey, json_t *lags, json_t *row)
     json_decref(consumed);
 }
 
-/* In the order in which messages move, so that none slips between two readings. */
+/* Adds a broker's row to the report, and returns true if the broker is drained. It counts waiting
+ * messages before it reads the queues, so that a message that enters a queue in between is not
+ * missed. */
 static bool add_broker(struct survey *survey, json_t *report)
 {
     survey_read(survey, SURVEY_CONFIG | SURVEY_METADATA | SURVEY_OFFSETS);

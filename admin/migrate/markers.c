@@ -1,5 +1,5 @@
-/* It reads queue indexes, because a pull needs a readable topic and would bring the last bodies of
- * every queue. */
+/* Finds the last commits by reading the queue indexes backwards. Pulls would need a readable topic,
+ * and would fetch the last message bodies of every queue. */
 #include "admin/migrate/markers.h"
 
 #include "admin/format/output.h"
@@ -11,7 +11,8 @@
 
 #include <unistd.h>
 
-/* Only commits, retries and due delays are stored between the end of sends and the stop. */
+/* Limits on the backward scan. TAIL_MAX can be small, because only commits, retries and due delayed
+ * messages are stored between the last send and the broker's stop. */
 enum { TAIL_MAX = 16 * LAST_COMMITS, VIEWS_MAX = 4 * LATE_COMMITS_MAX };
 enum { READS_BACK_MAX = 500, READ_BACK_PERIOD_US = 20000 };
 
@@ -22,17 +23,20 @@ struct place {
     const char *topic; /* Borrows from the survey. */
 };
 
-/* Reads a queue backwards. */
+/* The state of reading one queue's index backwards. */
 struct cursor {
     const char *topic; /* Borrows from the survey. */
     size_t queue_id;
     int64_t first;
-    int64_t end; /* Of the offsets that it has not read. */
+    /* The offsets from `first` up to, but not including, `end` have not been read yet. */
+    int64_t end;
     size_t count;
-    int64_t positions[LAST_COMMITS]; /* Read and not yet taken, the oldest first. */
+    /* Commit log positions that were read from the index but not yet used, oldest first. */
+    int64_t positions[LAST_COMMITS];
 };
 
-/* A response ends with its index file, and has no body if that has expired. */
+/* Reads index entries from *offset on into the cursor, and advances *offset. A response stops at
+ * the end of an index file, and has no body if that file has expired. */
 static bool read_index(struct survey *survey, struct cursor *cursor, int64_t *offset)
 {
     struct draft request;
@@ -68,7 +72,8 @@ static bool refill(struct survey *survey, struct cursor *cursor)
             return false;
         }
     }
-    cursor->end = cursor->count == 0 ? cursor->first : from; // The rest has expired too.
+    // If no entry was left here, the older ones have expired too.
+    cursor->end = cursor->count == 0 ? cursor->first : from;
     return true;
 }
 
@@ -120,7 +125,8 @@ static bool give_up(struct survey *survey, const char *reason)
     return false;
 }
 
-/* False at the beginning of the commit log, and after a trouble. */
+/* Takes the newest unvisited message across all queues. Returns false at the beginning of the
+ * commit log, and after an error. */
 static bool take_newest(struct survey *survey, struct buf *cursors, struct place *out)
 {
     struct cursor *all = (void *)cursors->data;
@@ -142,7 +148,8 @@ static bool take_newest(struct survey *survey, struct buf *cursors, struct place
     return newest != NULL;
 }
 
-/* The reply has no body if the message has expired. */
+/* Fetches the message at a commit log position. The reply has no body if the message has
+ * expired. */
 static bool view(struct survey *survey, struct place place, struct cli_reply *reply)
 {
     struct draft request;
@@ -154,11 +161,12 @@ static bool view(struct survey *survey, struct place place, struct cli_reply *re
             survey_note(survey, what, reply));
 }
 
-/* Whether a master that rejects sends may have stored it. */
+/* True if a master could have stored this message while it was rejecting sends. */
 static bool needs_no_send(const struct message *message)
 {
     struct slice value;
-    if (slice_equals_text(message->topic, TOPIC_HALF)) { // Its check service stores copies.
+    // Apache's check-back service stores copies of half messages.
+    if (slice_equals_text(message->topic, TOPIC_HALF)) {
         return properties_find(message->properties, PROPERTY_CHECK_TIMES, &value) ||
                properties_find(message->properties, "TRAN_PREPARED_QUEUE_OFFSET", &value);
     }
@@ -217,7 +225,7 @@ bool markers_find(struct survey *survey, struct last_commits *commits)
     struct place place = {0};
     struct message message;
     size_t size;
-    size_t tail = 0; // Messages from before the stop.
+    size_t tail = 0; // How many of the visited messages are from before the broker was stopped.
     json_object_clear(survey->troubles);
     survey_read(survey, SURVEY_METADATA | SURVEY_QUEUES);
     put_cursors(survey, &cursors);
@@ -231,7 +239,8 @@ bool markers_find(struct survey *survey, struct last_commits *commits)
         }
         tail += tail > 0 || !kept || place.position <= commits->since || !needs_no_send(&message);
         if (tail > 0 && place.position > commits->since) {
-            commits->since = place.position; // Sends had not ended yet.
+            // The broker was still accepting sends at this position.
+            commits->since = place.position;
         }
         going = (views < VIEWS_MAX && !commits->overflowed) ||
                 give_up(survey, "it has stored too many messages since its last send");
@@ -242,7 +251,8 @@ bool markers_find(struct survey *survey, struct last_commits *commits)
     return json_object_size(survey->troubles) == 0;
 }
 
-/* Looks among the markers from *next on, and advances that. */
+/* True if a message in TOPIC_HALF_OP, from offset *next on, records the outcome of this half
+ * message. Advances *next to the end of that queue. */
 static bool find_marker(struct survey *survey, int64_t half_offset, int64_t *next)
 {
     struct buf cursors = {0};

@@ -12,14 +12,15 @@
 
 #include <stdlib.h>
 
-/* What all brokers of a side have together. Where they disagree, the first counts. */
+/* The metadata to copy, merged from all brokers of one cluster. Where they disagree, the first
+ * broker wins. */
 struct wanted {
     json_t *users;
     json_t *groups;
     json_t *topics;
     json_t *static_topics;
-    json_t *modes; /* By topic, then by "topic@group". */
-    json_t *pairs; /* With offsets: "topic@group" as keys. */
+    json_t *modes; /* Request modes (pull or pop), by topic and then by "topic@group". */
+    json_t *pairs; /* A JSON object whose keys are the "topic@group" pairs that have offsets. */
 };
 
 struct copy {
@@ -27,14 +28,17 @@ struct copy {
     struct survey *to;
     bool dry;
     json_t *rows;
-    json_t *queue_counts; /* By topic, for those that are there or, in a dry run, would be. */
-    struct buf failure;   /* Of the item under way. */
+    /* The number of read queues of each topic that the target has, or would have in a dry run. */
+    json_t *queue_counts;
+    /* The error for the item being copied; empty while all its requests have succeeded. */
+    struct buf failure;
 };
 
 /* --- What to copy ------------------------------------------------------------------------- */
 
-/* Dead letters and the retries of pops stay behind, and each kind of broker names and creates
- * their topics itself. A consumer needs its retry topic when the other side rejects a send-back. */
+/* True if the topic should be copied. Dead-letter topics and pop retry topics are not, because each
+ * kind of broker names and creates them itself. A consumer group's retry topic is, because a
+ * consumer sends to it when the other cluster rejects a send-back. */
 static bool is_copied(const struct survey *from, const char *name, const json_t *config)
 {
     struct slice topic = slice_text(name);
@@ -45,7 +49,8 @@ static bool is_copied(const struct survey *from, const char *name, const json_t 
                                             json_member_number(config, "writeQueueNums") > 0);
 }
 
-/* RocketMQ's commit log keeps a message for fileReservedTime, whatever reserve.time says. */
+/* Returns a copy of a topic's configuration. Apache keeps messages for fileReservedTime whatever
+ * reserve.time says, so a reserve.time from Apache is marked as only extending retention. */
 static json_t *topic_to_copy(const struct survey *from, const json_t *config)
 {
     json_t *copied = json_deep_copy(config);
@@ -66,7 +71,8 @@ static void gather(struct wanted *wanted, const struct survey *from)
     json_object_update_missing(wanted->static_topics, from->static_topics);
     json_object_foreach(from->users, key, value)
     {
-        // Users of a node's configuration are that cluster's own.
+        // Skip raftmq users that come from a node's configuration, since they belong to that
+        // cluster alone.
         if (json_object_get(wanted->users, key) == NULL &&
             (!from->raftmq || strcmp(json_member_word(value, "source"), "replicated") == 0)) {
             json_object_set(wanted->users, key, value);
@@ -113,7 +119,8 @@ static void add_difference(struct copy *copy, const char *kind, const char *name
     add_row(copy, kind, name, "differs", slice_text("it was kept as it is"));
 }
 
-/* One of the requests that make an item. Borrows body, which may be NULL. */
+/* Sends one request for the item being copied, unless this is a dry run or the item has already
+ * failed. Borrows `body`, which may be NULL. */
 static void submit(struct copy *copy, struct command *request, const json_t *body)
 {
     struct cli_reply reply = {0};
@@ -134,7 +141,7 @@ static void submit(struct copy *copy, struct command *request, const json_t *bod
     cli_reply_close(&reply);
 }
 
-/* End an item. False if one of its requests failed. */
+/* Adds the result row for the item being copied. Returns false if one of its requests failed. */
 static bool conclude(struct copy *copy, const char *kind, const char *name, const char *detail)
 {
     bool failed = copy->failure.size > 0;
@@ -147,7 +154,8 @@ static bool conclude(struct copy *copy, const char *kind, const char *name, cons
 
 /* --- Users -------------------------------------------------------------------------------- */
 
-/* Apache keeps several entries for one resource only as a user's first policies. */
+/* Sends all of a user's policies in one request, because Apache keeps several entries for one
+ * resource only when they are the user's first policies. */
 static void put_apache_policies(struct copy *copy, const char *name, const json_t *policies)
 {
     struct command request;
@@ -171,8 +179,8 @@ static void copy_user(struct copy *copy, const char *name, json_t *user)
     const json_t *present = json_object_get(copy->to->users, name);
     json_t *policies = json_object_get(user, "policies");
     bool same = json_equal(json_object_get(user, "password"), json_object_get(present, "password"));
-    // Apache takes a user and its policies in two requests, and an earlier copy may have ended
-    // between.
+    // Also grant policies to an existing user who has none: Apache takes a user and its policies in
+    // two requests, and an earlier copy may have stopped in between.
     bool grants = !copy->to->raftmq && json_array_size(policies) > 0 &&
                   text_is_true(copy->to->config, "authorizationEnabled") &&
                   (present == NULL || (same && json_object_get(present, "policies") == NULL));
@@ -191,7 +199,8 @@ static void copy_user(struct copy *copy, const char *name, json_t *user)
                                  json_object_get(user, "userType"), "userStatus",
                                  json_object_get(user, "userStatus"), "policies",
                                  copy->to->raftmq ? policies : NULL);
-        if (copy->to->raftmq && policies == NULL) { // Earlier releases need the member.
+        // Earlier raftmq releases require the "policies" key.
+        if (copy->to->raftmq && policies == NULL) {
             json_object_set_new(body, "policies", json_array());
         }
         if (!copy->dry && json_member_word(user, "password")[0] == '\0') {
@@ -211,7 +220,8 @@ static void copy_user(struct copy *copy, const char *name, json_t *user)
 
 /* --- Consumer groups ---------------------------------------------------------------------- */
 
-/* Append the settings in one spelling. Returns whether they are those of a group's first use. */
+/* Appends a consumer group's settings in canonical form, for comparison. Returns true if they are
+ * the defaults of an automatically created group. */
 static bool spell_group(const json_t *json, struct buf *out)
 {
     char *text = json_dumps(json, JSON_COMPACT);
@@ -253,7 +263,8 @@ static void copy_group(struct copy *copy, const char *name, json_t *config)
     struct buf ours = {0};
     struct buf theirs = {0};
     spell_group(config, &theirs);
-    // A heartbeat may have created it first. Version 4.9 drops settings, so it would never agree.
+    // Overwrite default settings, because a heartbeat may have created the group first. Do so only
+    // on raftmq: RocketMQ 4.9 drops some settings, so it would never match.
     bool unchosen = spell_group(present, &ours) && copy->to->raftmq;
     bool same = slice_equals(buf_slice(&ours), buf_slice(&theirs));
     if (present == NULL || (unchosen && !same)) {
@@ -316,7 +327,8 @@ static bool create_topic(struct copy *copy, const char *name, const json_t *conf
     return created;
 }
 
-/* The sides may have different numbers of queues. */
+/* Compares only the permission and message type, because the two clusters may have different
+ * numbers of queues. */
 static bool topics_agree(const json_t *one, const json_t *other)
 {
     return json_member_number(one, "perm") == json_member_number(other, "perm") &&
@@ -363,11 +375,14 @@ static void seed_queue(struct copy *copy, struct slice topic, struct slice group
     draft_text(&request, "topic", topic);
     draft_number(&request, "queueId", (int64_t)id);
     draft_number(&request, "commitOffset", offset);
-    draft_flag(&request, FIELD_PROGRESS, true); // A consumer may be ahead by now.
+    // Only move the offset forward, since a consumer may be ahead by now.
+    draft_flag(&request, FIELD_PROGRESS, true);
     submit(copy, &request.command, NULL);
 }
 
-/* Without an offset a consumer may begin at a queue's end. Old messages are the lesser harm. */
+/* Commits the first retained offset for each queue in which the consumer group has none. Otherwise
+ * a consumer might start at the queue's end, and skipping messages is worse than reading old
+ * ones. */
 static void seed_offsets(struct copy *copy, const char *key, json_t *unused)
 {
     const json_t *present = json_object_get(copy->to->offsets, key);
@@ -379,7 +394,7 @@ static void seed_offsets(struct copy *copy, const char *key, json_t *unused)
     (void)unused;
     ASSERT(name_set(&topic, slice_of(key, (size_t)(at - key))));
     json_int_t count = json_member_number(copy->queue_counts, topic.text);
-    // Offsets outlive a deleted group.
+    // Skip a consumer group that was deleted but left its offsets behind.
     count = json_object_get(copy->wanted->groups, at + 1) == NULL ? 0 : count;
     for (size_t id = 0; (json_int_t)id < count && id < QUEUE_ENTRIES_MAX; id++) {
         const json_t *queue = json_array_get(json_object_get(copy->to->queues, topic.text), id);
@@ -411,7 +426,8 @@ static void each(struct copy *copy, json_t *items,
     }
 }
 
-/* A consumer that finds the topic without its mode is told to pull, from every broker. */
+/* Copies a topic's request modes right after the topic, because a consumer that finds the topic
+ * without its mode is told to pull from every broker. */
 static void copy_topic_with_modes(struct copy *copy, const char *name, json_t *config)
 {
     copy_topic(copy, name, config);
@@ -429,7 +445,8 @@ json_t *metadata_copy(const struct side *from, struct side *to, bool dry)
     for (size_t i = 0; i < to->count; i++) {
         copy.to = &to->surveys[i];
         copy.queue_counts = json_object();
-        // Clients come as soon as a topic has a route, so their users and groups go first.
+        // Copy users and consumer groups first, because clients arrive as soon as a topic has a
+        // route.
         if (text_is_true(copy.to->config, "authenticationEnabled")) {
             each(&copy, wanted.users, copy_user);
         }

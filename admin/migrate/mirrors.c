@@ -8,7 +8,8 @@
 
 enum {
     REPORT_AGE_MAX_MS = 10000,
-    /* A new leader or a new mirror has no report yet. */
+    /* How long a new leader or a new mirror may go without a report before that counts as a
+     * problem. */
     FIRST_REPORT_MS = 5000,
 };
 
@@ -24,7 +25,8 @@ static bool take_status(struct mirror *mirror, struct slice body)
     return true;
 }
 
-/* Apache's brokers and earlier releases do not know the request. */
+/* Reads a mirror's status. *supported is false for Apache's brokers and earlier releases, which do
+ * not know the request. */
 static enum cli_exit read_status(struct cli *cli, struct mirror *mirror, bool *supported)
 {
     struct cli quiet = *cli;
@@ -168,7 +170,8 @@ static json_t *problems_of(const struct mirror *mirror)
     return problems;
 }
 
-/* What is true for good, and would therefore make every later status look unhealthy. */
+/* Lists permanent facts, such as lost messages. They are warnings because as problems they would
+ * make every later status look unhealthy. */
 static json_t *warnings_of(const struct mirror *mirror)
 {
     const json_t *report = mirror_report(mirror);
@@ -253,7 +256,8 @@ json_t *mirror_row(const struct mirror *mirror)
     return row;
 }
 
-/* The target's own groups may register at the source's nameservers too. */
+/* True if a broker at the source's nameservers needs no new mirror: either a mirror copies it, or
+ * it is one of the target's own groups, which may register there too. */
 static bool is_taken_care_of(const struct mirrors *mirrors, const char *name, const char *address)
 {
     const struct cluster_info *info = &mirrors->brokers.info;

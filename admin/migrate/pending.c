@@ -1,5 +1,5 @@
-/* Source: TransactionalMessageServiceImpl, ScheduleMessageService, TimerMessageStore and
- * PopMessageProcessor (RocketMQ 4.9 to 5.5). */
+/* The counts follow Apache's TransactionalMessageServiceImpl, ScheduleMessageService,
+ * TimerMessageStore and PopMessageProcessor (RocketMQ 4.9 to 5.5). */
 #include "admin/migrate/pending.h"
 
 #include "admin/format/output.h"
@@ -14,7 +14,8 @@
 
 #define CHECKER "@CID_RMQ_SYS_TRANS"
 
-/* Beyond these, outcomes stay unread and the count of half messages is higher than the truth. */
+/* Beyond MARKS_MAX half messages or OUTCOME_PULLS_MAX pulls, transaction outcomes stay unread, so
+ * the count of open half messages is too high. */
 enum { MARKS_MAX = 16 * 1024 * 1024, OUTCOME_PULLS_MAX = 4096, LEVELS_MAX = 1024 };
 
 struct range {
@@ -38,7 +39,7 @@ static bool ask_end(struct survey *survey, const char *what, int32_t code, const
     return known;
 }
 
-/* The retained part of a queue from `done` on. */
+/* Sets *rest to the offsets that a queue still retains from the offset `done` on. */
 static bool ask_rest(struct survey *survey, const char *what, const char *topic, int64_t queue_id,
                      int64_t done, struct range *rest)
 {
@@ -53,7 +54,8 @@ static bool ask_rest(struct survey *survey, const char *what, const char *topic,
     return true;
 }
 
-/* Each body lists offsets of decided half messages. Returns how many were not marked before. */
+/* Sets marks[] for each half message that these outcome messages name; each body is a list of half
+ * offsets. Returns how many marks are new. */
 static int64_t mark(struct slice messages, struct range halves, bool *marks)
 {
     struct message message;
@@ -73,7 +75,8 @@ static int64_t mark(struct slice messages, struct range halves, bool *marks)
     return count;
 }
 
-/* Version 4.9 does not serve the outcomes; then none counts. */
+/* Counts the half messages in the range that already have an outcome. Returns 0 for RocketMQ 4.9,
+ * which does not let clients pull the outcomes. */
 static int64_t count_decided(struct survey *survey, const char *what, struct range halves)
 {
     struct range outcomes;
@@ -98,7 +101,8 @@ static int64_t count_decided(struct survey *survey, const char *what, struct ran
     return count;
 }
 
-/* The checker has settled, or appended again, all that lies before its offset. */
+/* Counts open half messages from the offset of Apache's check-back service on. The service has
+ * resolved, or appended again, every half message before that offset. */
 static int64_t count_halves(struct survey *survey)
 {
     static const char what[] = "its half messages";
@@ -145,8 +149,8 @@ static int64_t runtime_count(const struct survey *survey, const char *key)
     return count > 0 && count < INT64_MAX / 2 ? count : 0;
 }
 
-/* The records of pops wait in the timer wheel too, bound for the revive topic. The counts by topic
- * can drift, so they only divide what the wheel holds. */
+/* Counts timer messages and pop records, which share Apache's timer wheel. The per-topic counts can
+ * drift, so they serve only to split the wheel's total: entries for the revive topic are pops. */
 static void count_timers(struct survey *survey, struct pending *pending)
 {
     int64_t all =

@@ -11,10 +11,11 @@
 
 #include <stdlib.h>
 
-/* A century: a longer copy never ends. */
+/* A copy that would take longer than this, a century, counts as never ending. */
 #define SECONDS_MAX 3.2e9
 
-/* Of a stock client. No response of a broker makes it poll sooner. */
+/* The route polling interval of an unmodified RocketMQ client. No response of a broker makes it
+ * poll sooner. */
 enum { ROUTE_POLL_SECONDS = 30 };
 
 struct plan {
@@ -23,12 +24,14 @@ struct plan {
     struct verdicts verdicts;
     json_t *brokers;
     json_t *target_groups;
-    json_t *topics; /* These three: rows by name. */
+    json_t *topics; /* `topics`, `groups` and `users` map each name to its row in the report. */
     json_t *groups;
     json_t *users;
     int64_t messages;
     int64_t bytes;
-    double seconds; /* Of the slowest broker, since all copy at once; negative: unknown. */
+    /* The copy time of the slowest broker, since all brokers are copied at once. Negative if
+     * unknown. */
+    double seconds;
 };
 
 static void add_to(json_t *row, const char *key, int64_t amount)
@@ -58,7 +61,7 @@ static json_t *rows_finish(json_t *by_name)
     return rows;
 }
 
-/* Returns the broker's retained messages. */
+/* Adds a source broker's topics to the plan, and returns the number of messages that it retains. */
 static int64_t list_topics(struct plan *plan, const struct survey *source)
 {
     int64_t messages = 0;
@@ -156,7 +159,7 @@ static struct copy_load load_of(const struct plan *plan, const struct survey *so
 {
     int64_t first = text_number(source->runtime, "commitLogMinOffset", 0);
     int64_t end = text_number(source->runtime, "commitLogMaxOffset", 0);
-    // "putTps" has the rates of the last 10 seconds, minute and 10 minutes.
+    // "putTps" lists the send rates of the last 10 seconds, minute and 10 minutes. Use the first.
     double inflow = strtod(json_member_word(source->runtime, "putTps"), NULL);
     first = first < 0 ? 0 : first;
     return (struct copy_load){
@@ -202,7 +205,8 @@ static void add_estimate(struct plan *plan, struct survey *source, json_t *row)
     }
 }
 
-/* The bytes that a group takes before its retention deletes early. */
+/* Returns how many bytes a target broker group can store before its disk or log size limit forces
+ * it to delete messages early. */
 static double room_of(const struct survey *group, const json_t *host)
 {
     double room = json_number_value(json_object_get(host, "diskAvailable"));
@@ -268,7 +272,8 @@ static void judge_target(struct plan *plan, const struct survey *source, int64_t
     }
 }
 
-/* Those of the group that will stand in for the broker, or else of any. NULL: there are none. */
+/* Returns the settings of the target group that will replace this source broker, or else of any
+ * target group. Returns NULL if none could be read. */
 static const json_t *target_settings(const struct plan *plan, const struct survey *source)
 {
     const struct survey *group = side_find(plan->target, source->name);
@@ -418,7 +423,9 @@ json_t *plan_make(struct cli *source, struct side *brokers, struct side *target,
     for (size_t i = 0; i < brokers->count; i++) {
         add_broker(&plan, &brokers->surveys[i], &brokers->surveys[0]);
     }
-    if (!wishes->copies) { // A mirror copies the order configuration, and keeps the names.
+    // Only a drain affects the order configuration: a mirror copies it, and keeps the brokers'
+    // names.
+    if (!wishes->copies) {
         judge_ordered_topics(&plan.verdicts, source);
     }
     judge_target_access(&plan);

@@ -30,7 +30,8 @@ enum cli_exit side_open_target(struct cli *cli, struct side *target)
                : code;
 }
 
-/* A mirror has its source's name, but never its address. */
+/* True if the broker is one of the target's groups. The name alone cannot tell, because a mirror
+ * has its source's name, so an address must match too. */
 static bool is_of(const struct side *target, const struct broker_data *broker)
 {
     for (size_t i = 0; i < target->count; i++) {
@@ -49,7 +50,8 @@ static bool is_of(const struct side *target, const struct broker_data *broker)
     return false;
 }
 
-/* The usual report would point to -n. */
+/* Lists the source's brokers with its own error messages, because the usual ones would tell the
+ * user to check -n instead of --source. */
 static enum cli_exit find_source_brokers(struct cli *source, struct side *side)
 {
     struct cli quiet = *source;

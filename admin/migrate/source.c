@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-/* NULL if it is unset or empty. */
+/* Returns an environment variable's value, or NULL if it is unset or empty. */
 static const char *variable(const char *name)
 {
     const char *value = getenv(name);

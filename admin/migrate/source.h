@@ -1,7 +1,7 @@
 /* The flags that name the source of a migration, and a client for it.
  *
- * The source has credentials and TLS settings of its own: those of the raftmq cluster never stand
- * in for them. Failures are reported to the operator. */
+ * The source has its own credentials and TLS settings, and those of the raftmq cluster are never
+ * used for it. Failures are reported to the operator. */
 #ifndef ADMIN_MIGRATE_SOURCE_H
 #define ADMIN_MIGRATE_SOURCE_H
 
@@ -13,7 +13,8 @@ struct source_options {
     struct cli_tls tls;
 };
 
-/* For an options struct `type` with the member `source`. They take the numbers 20 to 26. */
+/* The --source flags, for an options struct `type` with a member `source`. They use the flag
+ * numbers 20 to 26. */
 #define SOURCE_FLAG(type, number, name, kind, argument, help, member)                              \
     {                                                                                              \
         number, name, kind, argument, help, offsetof(type, source.member), 0, 0                    \
@@ -36,17 +37,18 @@ struct source_options {
         SOURCE_FLAG(type, 26, "source-tls-verify-host", CLI_SWITCH, NULL,                          \
                     "require the source's certificates to name their host", tls.verify_host)
 
-/* Fill *source like `cli`, but with the source's nameservers, credentials, TLS and client, so that
- * all of admin/cluster works on it. It borrows from `options`. End with source_close(), also after
- * a failure. */
+/* Fills *source like `cli`, but with the source's nameservers, credentials, TLS and client, so that
+ * any function in admin/cluster works on it. It borrows from `options`. End with source_close(),
+ * even after a failure. */
 enum cli_exit source_open(struct cli *cli, const struct source_options *options,
                           struct cli *source);
 void source_close(struct cli *source);
 
-/* Say that the source is about to change as `what` describes, and ask at the terminal unless `yes`.
- * CLI_FAILED if the operator declines or there is no terminal. */
+/* Tells the operator that the source is about to change as `what` describes, and asks for
+ * confirmation unless `yes`. Returns CLI_FAILED if the operator declines or there is no
+ * terminal. */
 enum cli_exit source_confirm(struct cli *cli, bool yes, const char *what);
-/* The same for what the caller has described. */
+/* Asks for confirmation like source_confirm(), after the caller has described the change itself. */
 enum cli_exit migration_confirm(struct cli *cli, bool yes);
 
 #endif

@@ -44,7 +44,7 @@ void survey_open(struct survey *survey, const struct cli *cli, const struct brok
     if (json_object_update(survey->runtime, json_object_get(body, "table")) != 0) {
         survey_note(survey, "its state", &reply);
     }
-    // Only raftmq numbers its rejections.
+    // Even a rejection identifies raftmq, because only raftmq adds FIELD_STATUS to it.
     survey->raftmq =
         slice_starts_with(slice_text(json_member_word(survey->runtime, "brokerVersionDesc")),
                           "raftmq") ||
@@ -94,7 +94,7 @@ bool survey_call(struct survey *survey, const char *what, const struct command *
     struct name master;
     cli_reply_close(reply);
     reply->error = (struct raftmq_error){0};
-    // An Apache slave would respond too, with less than its master has.
+    // For Apache, ask only the master. A slave would respond too, but may have less data.
     bool answered = survey->raftmq
                         ? call_leader(&survey->cli, survey->broker, request, reply) == CLI_OK
                         : master_address(survey->broker, &master) &&
@@ -224,7 +224,8 @@ bool survey_split_pair(const struct survey *survey, const char *key, struct name
                        struct name *group)
 {
     const char *at = strchr(key, '@');
-    // Apache notes how far broadcasting consumers are under "group@broadcast".
+    // Ignore keys with a second "@": Apache stores broadcasting consumers' offsets under
+    // "topic@group@broadcast".
     return at != NULL && strchr(at + 1, '@') == NULL &&
            name_set(topic, slice_of(key, (size_t)(at - key))) &&
            name_set(group, slice_text(at + 1)) &&

@@ -1,7 +1,8 @@
-/* What one broker, Apache's or raftmq's, says of itself. No request here changes the broker.
+/* A survey holds the settings, metadata and offsets that one broker, Apache's or raftmq's, reports
+ * about itself. No request here changes the broker.
  *
- * Nothing is printed: what cannot be read is noted in `troubles`, and its member stays empty. All
- * members are JSON objects that the survey owns. */
+ * Nothing is printed. If a part cannot be read, the error is recorded in `troubles` and the part's
+ * member stays empty. The survey owns all its JSON objects. */
 #ifndef ADMIN_MIGRATE_SURVEY_H
 #define ADMIN_MIGRATE_SURVEY_H
 
@@ -10,68 +11,82 @@
 #include <jansson.h>
 
 struct survey {
-    struct cli cli; /* A silent copy, which borrows the client. */
+    /* A copy of the caller's cli that reports no failures. It borrows the client. */
+    struct cli cli;
     const struct broker_data *broker;
     char name[NAME_MAX_SIZE + 1];
     bool raftmq;
-    json_t *runtime;       /* Request 28: texts by key. */
-    json_t *config;        /* Request 26 likewise. It may hold secrets. */
-    json_t *topics;        /* TopicConfig by name, without the broker's own topics. */
-    json_t *static_topics; /* Names as keys. */
-    json_t *groups;        /* SubscriptionGroupConfig by name, without the broker's own groups. */
-    json_t *claims;        /* Likewise, those by which cut-overs have claimed the broker. */
-    json_t *forbidden;     /* By group: topics that it may not read. */
-    json_t *modes;         /* By topic, then by group. */
-    json_t *offsets;       /* By "topic@group", then by queue number. */
-    json_t *users;         /* UserInfo with `policies` by name. It may hold passwords. */
-    json_t *queues;        /* By topic: an array with [first, next] for each queue. */
-    bool may_pull;         /* A pull as GROUP_TOOLS will not create that group. */
-    json_t *troubles;      /* By what was asked for: {denied, unreachable, reason}. */
+    json_t *runtime; /* The response to GET_BROKER_RUNTIME_INFO, as strings by key. */
+    json_t *config; /* The response to GET_BROKER_CONFIG, as strings by key. It may hold secrets. */
+    json_t *topics; /* Each topic's TopicConfig by name, except system topics. */
+    json_t *static_topics; /* A JSON object whose keys are the names of Apache's static topics. */
+    /* Each consumer group's SubscriptionGroupConfig by name, except system groups. */
+    json_t *groups;
+    /* The consumer groups that cut-overs have created to claim this broker, by name. */
+    json_t *claims;
+    json_t *forbidden; /* For each consumer group, the topics that it may not read. */
+    json_t *modes;     /* Request modes (pull or pop), by topic and then by consumer group. */
+    json_t *offsets;   /* Consumer offsets, by "topic@group" and then by queue id. */
+    json_t *users;     /* Each user's UserInfo and `policies`, by name. It may hold passwords. */
+    json_t *queues;    /* For each topic, an array with the [first, next] offsets of each queue. */
+    /* Pulling as GROUP_TOOLS is harmless, because it will not create that consumer group. */
+    bool may_pull;
+    /* An error {denied, unreachable, reason} for each part that could not be read, keyed by a
+     * description of the part. */
+    json_t *troubles;
 };
 
-/* Ask for the runtime information, which tells the kind. Borrows both until survey_close(). */
+/* Begins a survey by reading the broker's runtime information, which tells whether it is raftmq.
+ * Borrows the client of `cli`, and `broker`, until survey_close(). */
 void survey_open(struct survey *survey, const struct cli *cli, const struct broker_data *broker);
 void survey_close(struct survey *survey);
 
 enum survey_part {
     SURVEY_CONFIG = 1,
-    SURVEY_METADATA = 2, /* Topics, groups and modes. */
-    SURVEY_USERS = 4,    /* Needs the configuration. */
+    SURVEY_METADATA = 2, /* Topics, consumer groups and request modes. */
+    SURVEY_USERS = 4,    /* Users and their policies. Needs SURVEY_CONFIG. */
     SURVEY_OFFSETS = 8,
-    SURVEY_QUEUES = 16, /* Needs the metadata; one request for each topic. */
+    /* Each queue's offset range. Needs SURVEY_METADATA, and costs one request per topic. */
+    SURVEY_QUEUES = 16,
     SURVEY_ALL = 31,
 };
 
-/* Read these parts anew (survey_tables.c). */
+/* Reads `parts`, a set of enum survey_part, and replaces their earlier contents. Defined in
+ * survey_tables.c. */
 void survey_read(struct survey *survey, unsigned parts);
 
-/* Send a request to the master or leader. False: no response, which is noted under `what`. */
+/* Sends a request to the master or leader. If there is no response, records an error under the
+ * description `what` and returns false. */
 WARN_UNUSED bool survey_call(struct survey *survey, const char *what, const struct command *request,
                              struct cli_reply *reply);
-/* Note under `what` that the reply is not what was needed. Returns false. */
+/* Records a missing, rejected or malformed reply as an error under the description `what`. Always
+ * returns false. */
 bool survey_note(struct survey *survey, const char *what, const struct cli_reply *reply);
-/* survey_call() for which only success will do. */
+/* Like survey_call(), but any response other than success is an error too. */
 WARN_UNUSED bool survey_ask(struct survey *survey, const char *what, const struct command *request,
                             struct cli_reply *reply);
-/* The body of the response to a request without fields, as a new object; NULL after a trouble. */
+/* Sends a request without fields, and returns the response's body as new JSON. Returns NULL after
+ * recording an error. */
 json_t *survey_ask_json(struct survey *survey, const char *what, int32_t code);
 
-/* Pull as GROUP_TOOLS without committing; needs may_pull. The result is as of survey_call(). */
+/* Pulls as GROUP_TOOLS without committing an offset. Requires survey->may_pull. Returns as
+ * survey_call() does. */
 WARN_UNUSED bool survey_pull(struct survey *survey, const char *what, const char *topic,
                              int64_t queue_id, int64_t offset, struct cli_reply *reply);
 
-/* False once the runtime information has gone without a response. */
+/* Returns false once a request for the broker's runtime information has gone unanswered. */
 bool survey_responds(const struct survey *survey);
-/* Report the first trouble, if there is one. */
+/* Reports the first error that the survey has recorded, if there is one. */
 enum cli_exit survey_check(struct cli *cli, const struct survey *survey);
 
-/* A new object with the lines "key=value" of a response to request 26. */
+/* Parses the "key=value" lines of a GET_BROKER_CONFIG response into a new JSON object. */
 json_t *survey_parse_config(struct slice text);
-/* Of a member that is text. */
+/* Parses a JSON string member as a number. Returns `otherwise` if it is absent or not a number. */
 int64_t text_number(const json_t *object, const char *key, int64_t otherwise);
 bool text_is_true(const json_t *object, const char *key);
 
-/* The ends of an element of `queues`. */
+/* queue_first() and queue_next() return a queue's first retained offset and its next offset, from
+ * an element of survey->queues. */
 static inline int64_t queue_first(const json_t *queue)
 {
     return json_integer_value(json_array_get(queue, 0));
@@ -82,19 +97,22 @@ static inline int64_t queue_next(const json_t *queue)
     return json_integer_value(json_array_get(queue, 1));
 }
 
-/* The retained messages of a topic. */
+/* Returns the number of messages that the broker retains in a topic. */
 int64_t survey_messages(const struct survey *survey, const char *topic);
-/* Those of them that a group with these offsets has yet to consume. `pair` may be NULL. */
+/* Returns how many of a topic's retained messages a consumer group has not consumed. `pair` is the
+ * group's entry in survey->offsets, or NULL. */
 int64_t survey_lag(const struct survey *survey, const char *topic, const json_t *pair);
-/* An offset within a member of `offsets`, which may be NULL; -1 if there is none. */
+/* Returns a queue's offset from `pair`, an entry of survey->offsets that may be NULL. Returns -1 if
+ * there is none. */
 int64_t offset_of(const json_t *pair, size_t queue_id);
-/* Is it a consumer group of the broker or its tools, and no application's? */
+/* True if the consumer group belongs to the broker or its tools, and not to an application. */
 bool group_is_internal(struct slice group);
-/* Split a key of `offsets`. False if it is not one of an application's topic and group. */
+/* Splits a "topic@group" key of survey->offsets. Returns false unless both the topic and the group
+ * are an application's. */
 bool survey_split_pair(const struct survey *survey, const char *key, struct name *topic,
                        struct name *group);
 
-/* Copy the address with id 0. False if there is none. */
+/* Copies the master's address, which has broker id 0. Returns false if there is none. */
 bool master_address(const struct broker_data *broker, struct name *address);
 
 #endif

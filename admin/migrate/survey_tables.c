@@ -1,4 +1,5 @@
-/* The tables of a survey. Source: AdminBrokerProcessor (RocketMQ 4.9 to 5.5). */
+/* Reads the tables of a survey: settings, topics, consumer groups, users, offsets and queues. The
+ * formats are those of Apache's AdminBrokerProcessor (RocketMQ 4.9 to 5.5). */
 #include "admin/format/output.h"
 #include "admin/migrate/survey.h"
 #include "common/remoting/body_stats.h"
@@ -11,7 +12,8 @@
 
 enum { PAGE_ENTRIES = 2000, PAGES_MAX = 4096 };
 
-/* No queue holds so many messages. The bound keeps sums over queues from overflowing. */
+/* A larger message count for one queue is treated as malformed, so that sums over queues cannot
+ * overflow. */
 #define RETAINED_MAX ((int64_t)1 << 38)
 
 static void read_config(struct survey *survey)
@@ -29,7 +31,8 @@ static void read_config(struct survey *survey)
     cli_reply_close(&reply);
 }
 
-/* A table that newer brokers send in pages, with a second one that goes along. */
+/* Describes a table that newer brokers send in pages. Each page has the table under `member`, and a
+ * related table under `side_member`. */
 struct paged {
     const char *what;
     int32_t code;
@@ -69,7 +72,8 @@ static void note_restless(struct survey *survey, const char *what)
     survey_note(survey, what, &reply);
 }
 
-/* Pages of different versions may overlap or leave gaps, so a new version begins again. */
+/* Reads all pages of a table. Starts over if its dataVersion changes, because pages of different
+ * versions may overlap or leave gaps. */
 static void read_paged(struct survey *survey, const struct paged *paged, json_t *table,
                        json_t *side)
 {
@@ -151,7 +155,7 @@ static void read_modes(struct survey *survey)
     json_object_clear(survey->modes);
     if (slice_starts_with(slice_text(json_member_word(survey->runtime, "brokerVersionDesc")),
                           "V4_")) {
-        return; // It knows only pulls.
+        return; // RocketMQ 4 has no pops, and so no request modes.
     }
     json_t *body =
         survey_ask_json(survey, "its request modes", REQUEST_GET_ALL_MESSAGE_REQUEST_MODE);
@@ -159,7 +163,7 @@ static void read_modes(struct survey *survey)
     json_decref(body);
 }
 
-/* Apache lists policies apart from their users. */
+/* Adds each user's policies, which Apache lists by a separate request. */
 static void read_policies(struct survey *survey)
 {
     static const char prefix[] = "User:";
@@ -192,7 +196,8 @@ static void read_users(struct survey *survey)
     }
 }
 
-/* False after the last page or a trouble. */
+/* Reads the page of consumer offsets that `page` names, and sets `page` to the next. Returns false
+ * after the last page or an error. */
 static bool read_offsets_page(struct survey *survey, struct buf *page)
 {
     static const char what[] = "its consumer offsets";
@@ -209,7 +214,8 @@ static bool read_offsets_page(struct survey *survey, struct buf *page)
     } else if (json_object_update(survey->offsets, json_object_get(body, "offsetTable")) != 0) {
         survey_note(survey, what, &reply);
     } else {
-        // Apache keeps offsets in LMQs apart, as one number each. Only their keys are of use.
+        // Apache lists LMQ offsets in a separate table, as one number each. Only their keys are
+        // used here.
         json_object_update(survey->offsets, json_object_get(body, "lmqOffsetTable"));
         command_find(&reply.command, FIELD_PAGE, &next);
     }
@@ -235,7 +241,8 @@ static void read_offsets(struct survey *survey)
     buf_close(&page);
 }
 
-/* NULL if the numbers make no sense. */
+/* Returns a new array with the [first, next] offsets of each queue, or NULL if the statistics are
+ * implausible. */
 static json_t *queues_of(const struct topic_stats *stats)
 {
     json_t *queues = json_array();
@@ -257,7 +264,8 @@ static json_t *queues_of(const struct topic_stats *stats)
     return queues;
 }
 
-/* -1 after a trouble, which is noted. */
+/* Returns a queue's first or next offset, depending on the request `code`. Returns -1 after
+ * recording an error. */
 static int64_t read_bound(struct survey *survey, const char *topic, size_t queue_id, int32_t code)
 {
     static const char what[] = "the ends of a queue";
@@ -278,7 +286,8 @@ static int64_t read_bound(struct survey *survey, const char *topic, size_t queue
     return offset;
 }
 
-/* The statistics of older Apache versions have only the write queues. */
+/* Adds the offsets of the queues that are only read, because older Apache versions' topic
+ * statistics cover only the write queues. */
 static void add_read_queues(struct survey *survey, const char *topic)
 {
     json_t *queues = json_object_get(survey->queues, topic);
@@ -295,7 +304,8 @@ static void add_read_queues(struct survey *survey, const char *topic)
     }
 }
 
-/* False if the other topics need not be tried. */
+/* Reads the offset range of each queue of a topic. Returns false if the broker did not respond, so
+ * that the caller skips the other topics. */
 static bool read_queues(struct survey *survey, const char *topic)
 {
     static const char what[] = "the ends of its queues";
@@ -328,7 +338,7 @@ void survey_read(struct survey *survey, unsigned parts)
         read_config(survey);
     }
     if (!survey_responds(survey)) {
-        return; // Each further request would wait for its timeout.
+        return; // Give up on a silent broker, since each request would wait for its timeout.
     }
     if (parts & SURVEY_METADATA) {
         read_topics(survey);
@@ -345,7 +355,7 @@ void survey_read(struct survey *survey, unsigned parts)
         json_object_clear(survey->queues);
         json_object_foreach(survey->topics, name, value)
         {
-            // The queues of a static topic lie on other brokers too.
+            // Skip static topics, because their queues span other brokers too.
             if (json_object_get(survey->static_topics, name) == NULL &&
                 !read_queues(survey, name)) {
                 break;

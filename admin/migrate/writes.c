@@ -4,14 +4,16 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 
-/* Both keys change only routes: raftmq's brokerPermission would fail the sends of clients that have
- * yet to poll. */
+/* Returns the setting that changes only a broker's route. For raftmq that is routePermission,
+ * because its brokerPermission would also fail the sends of clients that still have the old
+ * route. */
 static const char *key_of(const struct survey *survey)
 {
     return survey->raftmq ? "routePermission" : "brokerPermission";
 }
 
-/* As routes show it; negative if the settings do not tell. */
+/* Returns the broker's permission bits as routes show them, or a negative number if the settings
+ * lack them. */
 static int64_t permission_of(const json_t *config)
 {
     int64_t permission = text_number(config, "brokerPermission", -1);
@@ -23,7 +25,8 @@ bool survey_takes_writes(const struct survey *survey)
     return (permission_of(survey->config) & PERM_WRITE) != 0;
 }
 
-/* To the server of a row. */
+/* Sends a request to the server in `row`: an Apache server by its address, or a raftmq group's
+ * leader. */
 static enum cli_exit ask(struct cli *cli, struct survey *survey, const json_t *row,
                          const struct command *request, struct cli_reply *reply)
 {
@@ -60,7 +63,8 @@ static enum cli_exit read_permission(struct cli *cli, struct survey *survey, jso
     return code;
 }
 
-/* A negative one removes raftmq's run-time value. */
+/* Sets a server's permission and reads it back into `row`. A negative permission removes raftmq's
+ * run-time value. */
 static enum cli_exit write_permission(struct cli *cli, struct survey *survey, json_t *row,
                                       int64_t permission)
 {
@@ -122,9 +126,11 @@ enum cli_exit writes_set(struct cli *cli, struct side *side, const char *name, b
         }
         struct survey *survey = side_find(side, json_member_word(row, "broker"));
         if (survey == NULL) {
-            return cli_nonsense(cli, slice_text("nameserver")); // The name is no text.
+            // The broker's name is not valid text, so its row does not match any survey.
+            return cli_nonsense(cli, slice_text("nameserver"));
         }
-        // A value that stayed would hide the cluster's and the nodes' own from now on.
+        // First try removing the group's run-time value. Setting one instead would permanently
+        // override the cluster's and the nodes' own values.
         if (writable && survey->raftmq) {
             code = write_permission(cli, survey, row, -1);
         }
