@@ -1,6 +1,7 @@
 #include "admin/cluster/group_copies.h"
 
 #include "admin/format/output.h"
+#include "common/base/scoped.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
@@ -91,16 +92,21 @@ static void note_settings(struct group_copies *copies, const struct group_config
 enum cli_exit group_copies_read(struct cli *cli, struct group_copies *copies,
                                 const struct broker_data *holder)
 {
-    struct body body = {0};
+    SCOPED(body_close) struct body body = {0};
     struct group_table table;
-    json_t *consumers = NULL;
-    json_t *modes = NULL;
+    json_auto_t *consumers = NULL;
+    json_auto_t *modes = NULL;
     enum cli_exit code = group_table_read(cli, holder, (struct slice){0}, &body, &table);
-    if (code == CLI_OK) {
-        code = ask_json(cli, holder, REQUEST_QUERY_TOPIC_CONSUME_BY_WHO, copies->topic, &consumers);
+    if (code != CLI_OK) {
+        return code;
     }
-    if (code == CLI_OK) {
-        code = ask_json(cli, holder, REQUEST_GET_ALL_MESSAGE_REQUEST_MODE, copies->topic, &modes);
+    code = ask_json(cli, holder, REQUEST_QUERY_TOPIC_CONSUME_BY_WHO, copies->topic, &consumers);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = ask_json(cli, holder, REQUEST_GET_ALL_MESSAGE_REQUEST_MODE, copies->topic, &modes);
+    if (code != CLI_OK) {
+        return code;
     }
     for (size_t i = 0; i < table.count; i++) {
         note_settings(copies, &table.groups[i]);
@@ -123,10 +129,7 @@ enum cli_exit group_copies_read(struct cli *cli, struct group_copies *copies,
         note_group(copies, group);
     }
     json_object_update_missing(copies->modes, of_topic);
-    json_decref(consumers);
-    json_decref(modes);
-    body_close(&body);
-    return code;
+    return CLI_OK;
 }
 
 static enum cli_exit put(struct cli *cli, const struct broker_data *target, int32_t code,

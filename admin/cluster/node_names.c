@@ -6,6 +6,7 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 #include "common/base/decimal.h"
+#include "common/base/scoped.h"
 #include "common/net/resolver.h"
 
 #include <netdb.h>
@@ -73,19 +74,23 @@ static void consider_members(struct search *search, const json_t *status)
 
 static enum cli_exit search_groups(struct cli *cli, struct search *search)
 {
-    struct brokers brokers;
+    SCOPED(brokers_close) struct brokers brokers = {0};
     enum cli_exit code = brokers_registered(cli, &brokers);
-    json_t *groups = code == CLI_OK ? groups_status(cli, &brokers, NULL) : NULL;
-    code = code == CLI_OK ? groups_check_access(cli, groups, CLI_FAILED) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    json_auto_t *groups = groups_status(cli, &brokers, NULL);
+    code = groups_check_access(cli, groups, CLI_FAILED);
+    if (code != CLI_OK) {
+        return code;
+    }
     for (size_t i = 0; i < json_array_size(groups); i++) {
         const json_t *replicas = json_object_get(json_array_get(groups, i), "replicas");
         for (size_t r = 0; r < json_array_size(replicas); r++) {
             consider_members(search, json_object_get(json_array_get(replicas, r), "status"));
         }
     }
-    json_decref(groups);
-    brokers_close(&brokers);
-    return code;
+    return CLI_OK;
 }
 
 /* Searches the cluster record too, because only the record knows nodes without replicas. A failure

@@ -2,6 +2,7 @@
 
 #include "admin/format/output.h"
 #include "common/base/clock.h"
+#include "common/base/scoped.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
@@ -106,15 +107,19 @@ static void print_plan(FILE *out, const json_t *plan)
 enum cli_exit change_submit(struct cli *cli, struct record *record, struct change_request *request,
                             json_t **plan)
 {
-    struct cli_reply reply = {0};
+    SCOPED(cli_reply_close) struct cli_reply reply = {0};
+    *plan = NULL;
     enum cli_exit code = record_open(cli, request->options->via, record);
-    if (code == CLI_OK) {
-        code = record_call(cli, record, &request->draft.command, RECORD_PATIENCE_MS, &reply);
+    if (code != CLI_OK) {
+        return code;
     }
-    *plan = code == CLI_OK ? json_parse(reply.command.body) : NULL;
-    cli_reply_close(&reply);
+    code = record_call(cli, record, &request->draft.command, RECORD_PATIENCE_MS, &reply);
+    if (code != CLI_OK) {
+        return code;
+    }
+    *plan = json_parse(reply.command.body);
     if (!json_is_object(*plan)) {
-        return code == CLI_OK ? cli_nonsense(cli, slice_text("cluster record")) : code;
+        return cli_nonsense(cli, slice_text("cluster record"));
     }
     if (!cli->json) {
         print_plan(cli->out, *plan);

@@ -2,6 +2,7 @@
 
 #include "admin/format/output.h"
 #include "common/base/clock.h"
+#include "common/base/scoped.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
@@ -110,13 +111,17 @@ static enum cli_exit open_among(struct cli *cli, const struct brokers *brokers, 
 
 enum cli_exit record_open(struct cli *cli, const char *via, struct record *record)
 {
-    struct brokers brokers;
+    SCOPED(brokers_close) struct brokers brokers = {0};
     *record = (struct record){0};
     enum cli_exit code = brokers_registered(cli, &brokers);
-    code = code == CLI_OK ? broker_check(cli, &brokers, via) : code;
-    code = code == CLI_OK ? open_among(cli, &brokers, via, record) : code;
-    brokers_close(&brokers);
-    return code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = broker_check(cli, &brokers, via);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return open_among(cli, &brokers, via, record);
 }
 
 static bool is_final(const struct cli_reply *reply)
@@ -253,9 +258,15 @@ enum cli_exit named_group_find(struct cli *cli, const char *name, const char *vi
         return code;
     }
     enum cli_exit code = brokers_find(cli, &found->brokers);
-    code = code == CLI_OK ? broker_check(cli, &found->brokers, name) : code;
-    found->group = code == CLI_OK ? brokers_group(&found->brokers, name) : NULL;
-    return code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = broker_check(cli, &found->brokers, name);
+    if (code != CLI_OK) {
+        return code;
+    }
+    found->group = brokers_group(&found->brokers, name);
+    return CLI_OK;
 }
 
 void named_group_close(struct named_group *found)

@@ -1,6 +1,7 @@
 #include "admin/cluster/record_nodes.h"
 
 #include "admin/format/output.h"
+#include "common/base/scoped.h"
 
 static const struct column columns[] = {
     {"NODE", "id"},           {"STATE", "state"},     {"STATUS", "status"},
@@ -40,18 +41,21 @@ static json_t *node_row(const struct record *record, unsigned id)
 
 enum cli_exit record_nodes_print(struct cli *cli, const char *via)
 {
-    struct record record;
+    SCOPED(record_close) struct record record = {0};
     enum cli_exit code = record_open(cli, via, &record);
-    code = code == CLI_OK ? record_read(cli, &record, cli->timeout_ms) : code;
-    if (code == CLI_OK) {
-        json_t *rows = json_array();
-        for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
-            if (record.topology->nodes[id].state != NODE_UNUSED) {
-                json_array_append_new(rows, node_row(&record, id));
-            }
-        }
-        output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
+    if (code != CLI_OK) {
+        return code;
     }
-    record_close(&record);
-    return code;
+    code = record_read(cli, &record, cli->timeout_ms);
+    if (code != CLI_OK) {
+        return code;
+    }
+    json_t *rows = json_array();
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        if (record.topology->nodes[id].state != NODE_UNUSED) {
+            json_array_append_new(rows, node_row(&record, id));
+        }
+    }
+    output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
+    return CLI_OK;
 }

@@ -3,6 +3,7 @@
 #include "admin/cluster/group_copies.h"
 #include "admin/cluster/record.h"
 #include "common/base/name.h"
+#include "common/base/scoped.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
@@ -310,8 +311,7 @@ enum cli_exit topic_copy(struct cli *cli, const struct topic_places *places,
                          const struct broker_data *target, const struct topic_config *config,
                          const char *changes)
 {
-    struct group_copies copies;
-    struct buf attributes = {0};
+    SCOPED(buf_close) struct buf attributes = {0};
     for (size_t i = 0; i < config->attribute_count; i++) {
         buf_printf(&attributes, "%s+%.*s=%.*s", i == 0 ? "" : ",",
                    SLICE_ARGS(config->attributes[i].name), SLICE_ARGS(config->attributes[i].value));
@@ -321,25 +321,27 @@ enum cli_exit topic_copy(struct cli *cli, const struct topic_places *places,
     }
     // Copy the consumer groups before the topic. Otherwise a consumer that finds the topic would
     // create its group with default settings.
-    enum cli_exit code = CLI_OK;
+    SCOPED(group_copies_close) struct group_copies copies = {0};
     group_copies_init(&copies, places->topic);
-    for (size_t i = 0; code == CLI_OK && i < places->count; i++) {
+    for (size_t i = 0; i < places->count; i++) {
         const struct topic_place *place = &places->places[i];
         if (place->state == PLACE_PRESENT && place->broker != target) {
-            code = group_copies_read(cli, &copies, place->broker);
+            enum cli_exit code = group_copies_read(cli, &copies, place->broker);
+            if (code != CLI_OK) {
+                return code;
+            }
         }
     }
-    code = code == CLI_OK ? group_copies_write_groups(cli, &copies, target) : code;
-    if (code == CLI_OK) {
-        code = topic_write(cli, target, config, attributes.size > 0 ? buf_text(&attributes) : NULL);
+    enum cli_exit code = group_copies_write_groups(cli, &copies, target);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = topic_write(cli, target, config, attributes.size > 0 ? buf_text(&attributes) : NULL);
+    if (code != CLI_OK) {
+        return code;
     }
     // A dry run has not created the topic, so setting a request mode would fail.
-    if (code == CLI_OK && !cli->dry_run) {
-        code = group_copies_write_modes(cli, &copies, target);
-    }
-    group_copies_close(&copies);
-    buf_close(&attributes);
-    return code;
+    return cli->dry_run ? CLI_OK : group_copies_write_modes(cli, &copies, target);
 }
 
 /* Clears the topic's permissions in this broker group and waits for the route to show that, so that
@@ -363,20 +365,23 @@ static enum cli_exit bar_in_routes(struct cli *cli, const struct topic_place *pl
 enum cli_exit topic_delete_at(struct cli *cli, const struct topic_place *place)
 {
     struct command request;
-    struct cli_reply reply = {0};
+    SCOPED(cli_reply_close) struct cli_reply reply = {0};
     struct name topic;
     bool fits = name_set(&topic, place->config.name);
     ASSERT(fits && place->state == PLACE_PRESENT && !cli->dry_run);
     enum cli_exit code = bar_in_routes(cli, place, topic.text);
+    if (code != CLI_OK) {
+        return code;
+    }
     command_init_request(&request, REQUEST_DELETE_TOPIC_IN_BROKER, 1);
     command_add(&request, "topic", place->config.name);
-    code = code == CLI_OK ? ask_leader(cli, place->broker, &request, &reply) : code;
-    cli_reply_close(&reply);
-    if (code == CLI_OK) {
-        command_init_request(&request, REQUEST_RAFTMQ_DELETE_ROUTE, 1);
-        command_add(&request, "topic", place->config.name);
-        command_add(&request, "brokerName", place->broker->name);
-        (void)call_all_nameservers(cli, &request);
+    code = ask_leader(cli, place->broker, &request, &reply);
+    if (code != CLI_OK) {
+        return code;
     }
-    return code;
+    command_init_request(&request, REQUEST_RAFTMQ_DELETE_ROUTE, 1);
+    command_add(&request, "topic", place->config.name);
+    command_add(&request, "brokerName", place->broker->name);
+    (void)call_all_nameservers(cli, &request);
+    return CLI_OK;
 }

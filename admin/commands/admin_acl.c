@@ -4,6 +4,7 @@
 #include "admin/cluster/users.h"
 #include "admin/format/output.h"
 #include "common/base/config_syntax.h"
+#include "common/base/scoped.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -289,17 +290,16 @@ static enum cli_exit send_entries(struct cli *cli, const struct acl_options *opt
 static enum cli_exit put(struct cli *cli, const struct acl_options *options, char **arguments,
                          const char *decision)
 {
-    json_t *sources = json_array();
+    json_auto_t *sources = json_array();
     for (size_t i = 0; i < options->sources.count; i++) {
         if (strchr(options->sources.items[i], '.') == NULL) {
-            json_decref(sources);
             return cli_fail(cli, CLI_USAGE, "--source: expected IPv4 addresses or CIDR blocks");
         }
         json_t *some = split(options->sources.items[i]);
         json_array_extend(sources, some);
         json_decref(some);
     }
-    struct buf subject = {0};
+    SCOPED(buf_close) struct buf subject = {0};
     json_t *entries = json_array();
     for (char **resource = arguments + 2; *resource != NULL; resource++) {
         json_array_append_new(entries, json_pack("{s:o, s:o, s:O, s:s}", "resource",
@@ -308,15 +308,15 @@ static enum cli_exit put(struct cli *cli, const struct acl_options *options, cha
                                                  "decision", decision));
     }
     buf_printf(&subject, "User:%s", arguments[0]);
-    json_t *acl = json_pack("{s:o, s:[{s:s, s:o}]}", "subject", json_slice(buf_slice(&subject)),
-                            "policies", "policyType", policy_type(options), "entries", entries);
+    json_auto_t *acl =
+        json_pack("{s:o, s:[{s:s, s:o}]}", "subject", json_slice(buf_slice(&subject)), "policies",
+                  "policyType", policy_type(options), "entries", entries);
     enum cli_exit code = check_denies_stay(cli, options, arguments + 2, buf_slice(&subject),
                                            json_array_get(entries, 0));
-    code = code == CLI_OK ? send_entries(cli, options, arguments, acl) : code;
-    json_decref(acl);
-    json_decref(sources);
-    buf_close(&subject);
-    return code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return send_entries(cli, options, arguments, acl);
 }
 
 static enum cli_exit run_grant(struct cli *cli, const void *options, char **arguments)

@@ -5,6 +5,7 @@
 #include "admin/commands/admin_backup.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
+#include "common/base/scoped.h"
 #include "common/remoting/extension.h"
 
 #include <string.h>
@@ -192,18 +193,20 @@ static void add_metadata(struct cli *cli, const char *via, json_t *groups)
  * after a failure. */
 static enum cli_exit ask_groups(struct cli *cli, const char *via, json_t **groups)
 {
-    struct brokers brokers = {0};
+    SCOPED(brokers_close) struct brokers brokers = {0};
+    *groups = NULL;
     enum cli_exit code = brokers_find(cli, &brokers);
-    *groups = code == CLI_OK ? groups_status(cli, &brokers, NULL) : NULL;
-    code = code == CLI_OK ? groups_check_access(cli, *groups, CLI_FAILED) : code;
-    brokers_close(&brokers);
-    if (code == CLI_OK) {
-        add_metadata(cli, via, *groups);
-    } else {
-        json_decref(*groups);
-        *groups = NULL;
+    if (code != CLI_OK) {
+        return code;
     }
-    return code;
+    json_auto_t *found = groups_status(cli, &brokers, NULL);
+    code = groups_check_access(cli, found, CLI_FAILED);
+    if (code != CLI_OK) {
+        return code;
+    }
+    add_metadata(cli, via, found);
+    *groups = json_incref(found);
+    return CLI_OK;
 }
 
 enum cli_exit running_backups(struct cli *cli, json_t **backups)
@@ -297,18 +300,22 @@ static const json_t *same_group(const json_t *groups, const json_t *group)
 /* Appends a row with the backup status of each broker group to `rows`. */
 static enum cli_exit check_groups(struct cli *cli, const char *via, json_t *rows)
 {
-    json_t *before;
-    json_t *groups = NULL;
+    json_auto_t *before = NULL;
+    json_auto_t *groups = NULL;
     enum cli_exit code = ask_groups(cli, via, &before);
-    code = code == CLI_OK ? await_checks(cli, via, before, &groups) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = await_checks(cli, via, before, &groups);
+    if (code != CLI_OK) {
+        return code;
+    }
     for (size_t i = 0; i < json_array_size(groups); i++) {
         const json_t *group = json_array_get(groups, i);
         json_array_append_new(
             rows, row_of(group, cli->on_behalf == NULL ? same_group(before, group) : NULL));
     }
-    json_decref(before);
-    json_decref(groups);
-    return code;
+    return CLI_OK;
 }
 
 static bool has_unchecked(const json_t *rows)

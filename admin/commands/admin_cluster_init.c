@@ -225,11 +225,15 @@ static enum cli_exit write_secrets(struct cli *cli, const struct plan *plan, con
     snprintf(key, sizeof key, "%s/%s/" KEY_FILE, plan->options->directory, name);
     snprintf(admin, sizeof admin, "%s/%s/" ADMIN_FILE, plan->options->directory, name);
     enum cli_exit code = secret_write(cli, key, plan->cluster_key);
-    code = code == CLI_OK ? credentials_write(cli, admin, "admin", plan->admin_secret) : code;
-    if (code == CLI_OK) {
-        fprintf(cli->out, "Wrote %s\nWrote %s\n", key, admin);
+    if (code != CLI_OK) {
+        return code;
     }
-    return code;
+    code = credentials_write(cli, admin, "admin", plan->admin_secret);
+    if (code != CLI_OK) {
+        return code;
+    }
+    fprintf(cli->out, "Wrote %s\nWrote %s\n", key, admin);
+    return CLI_OK;
 }
 
 static enum cli_exit write_host(struct cli *cli, const struct plan *plan, size_t self,

@@ -5,6 +5,7 @@
 #include "admin/cluster/replay.h"
 #include "admin/format/output.h"
 #include "common/base/limits.h"
+#include "common/base/scoped.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -87,32 +88,38 @@ static enum cli_exit run_resend(struct cli *cli, const void *options, char **arg
     if (!group_name_valid(group)) {
         return cli_fail(cli, CLI_USAGE, "%s is no valid group name", arguments[2]);
     }
-    struct queued_message found;
-    struct buf properties = {0};
-    enum replay outcome = REPLAY_SENT;
+    SCOPED(queued_message_close) struct queued_message found = {0};
     enum cli_exit code = queued_message_read(cli, arguments[0], arguments[1], &found);
-    if (code == CLI_OK &&
-        !(name_set(&found.queue.group, group) && topic_retry_of(group, &found.queue.retry))) {
-        code = cli_fail(cli, CLI_USAGE, "the group's name is too long");
+    if (code != CLI_OK) {
+        return code;
     }
-    code = code == CLI_OK ? check_group(cli, &found.queue) : code;
-    code = code == CLI_OK ? copy_properties(cli, &found.message, &properties) : code;
-    if (code == CLI_OK) {
-        code = replay_send(cli, &found.queue, &found.message, buf_slice(&properties), &outcome);
+    if (!name_set(&found.queue.group, group) || !topic_retry_of(group, &found.queue.retry)) {
+        return cli_fail(cli, CLI_USAGE, "the group's name is too long");
     }
-    if (code == CLI_OK && outcome == REPLAY_DIVERTED) {
-        code = cli_fail(cli, CLI_FAILED, "%s consumes in order, so the copy became a dead letter",
+    code = check_group(cli, &found.queue);
+    if (code != CLI_OK) {
+        return code;
+    }
+    SCOPED(buf_close) struct buf properties = {0};
+    code = copy_properties(cli, &found.message, &properties);
+    if (code != CLI_OK) {
+        return code;
+    }
+    enum replay outcome = REPLAY_SENT;
+    code = replay_send(cli, &found.queue, &found.message, buf_slice(&properties), &outcome);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (outcome == REPLAY_DIVERTED) {
+        return cli_fail(cli, CLI_FAILED, "%s consumes in order, so the copy became a dead letter",
                         arguments[2]);
-    } else if (code == CLI_OK) {
-        output_object(cli,
-                      json_pack("{s:o, s:o, s:o, s:s}", "topic", json_slice(topic), "message",
-                                json_slice(slice_text(arguments[1])), "group", json_slice(group),
-                                "result", cli->dry_run ? "would be resent" : "resent"),
-                      members, OUTPUT_COUNT(members));
     }
-    buf_close(&properties);
-    queued_message_close(&found);
-    return code;
+    output_object(cli,
+                  json_pack("{s:o, s:o, s:o, s:s}", "topic", json_slice(topic), "message",
+                            json_slice(slice_text(arguments[1])), "group", json_slice(group),
+                            "result", cli->dry_run ? "would be resent" : "resent"),
+                  members, OUTPUT_COUNT(members));
+    return CLI_OK;
 }
 
 const struct cli_command message_resend_commands[] = {

@@ -6,6 +6,7 @@
 #include "admin/cluster/lookup.h"
 #include "admin/cluster/search_limits.h"
 #include "admin/format/message_json.h"
+#include "common/base/scoped.h"
 #include "common/base/utf8.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
@@ -296,19 +297,19 @@ static enum cli_exit read_queues(struct tail *tail, const struct broker_data *br
 static enum cli_exit read_broker(struct tail *tail, const struct broker_data *broker)
 {
     struct command request;
-    struct cli_reply reply = {0};
-    struct body body = {0};
+    SCOPED(cli_reply_close) struct cli_reply reply = {0};
+    SCOPED(body_close) struct body body = {0};
     struct topic_stats stats = {0};
     command_init_request(&request, REQUEST_GET_TOPIC_STATS_INFO, 1);
     command_add(&request, "topic", slice_text(tail->topic));
     enum cli_exit code = ask_leader(tail->cli, broker, &request, &reply);
-    if (code == CLI_OK && topic_stats_decode(reply.command.body, &body, &stats) != STATUS_OK) {
-        code = cli_nonsense(tail->cli, broker->name);
+    if (code != CLI_OK) {
+        return code;
     }
-    code = code == CLI_OK ? read_queues(tail, broker, &stats) : code;
-    body_close(&body);
-    cli_reply_close(&reply);
-    return code;
+    if (topic_stats_decode(reply.command.body, &body, &stats) != STATUS_OK) {
+        return cli_nonsense(tail->cli, broker->name);
+    }
+    return read_queues(tail, broker, &stats);
 }
 
 /* Reads each broker group once. Returns CLI_OK even if only some respond; cli->missing names the

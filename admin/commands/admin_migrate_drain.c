@@ -45,6 +45,28 @@ static enum cli_exit check_names(struct drain *drain)
     return CLI_OK;
 }
 
+static enum cli_exit open_sides(struct drain *drain, struct cli *source)
+{
+    enum cli_exit code = source_open(drain->cli, &drain->options->source, source);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = side_open_target(drain->cli, &drain->sides[RAFTMQ]);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = side_open_source(source, drain->options->choice, &drain->sides[RAFTMQ],
+                            &drain->sides[APACHE]);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = side_read(drain->cli, &drain->sides[APACHE], 0);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return check_names(drain);
+}
+
 /* Opens the Apache and raftmq clusters and calls `run`. `last` is RAFTMQ if the argument must name
  * one cluster, or BOTH if it may also be "both". */
 static enum cli_exit run_on_sides(struct cli *cli, const struct drain_options *options,
@@ -60,14 +82,10 @@ static enum cli_exit run_on_sides(struct cli *cli, const struct drain_options *o
         return cli_fail(cli, CLI_USAGE, "expected %s, not \"%s\"",
                         last == BOTH ? "apache, raftmq or both" : "apache or raftmq", argument);
     }
-    enum cli_exit code = source_open(cli, &options->source, &source);
-    code = code == CLI_OK ? side_open_target(cli, &drain.sides[RAFTMQ]) : code;
-    code = code == CLI_OK ? side_open_source(&source, options->choice, &drain.sides[RAFTMQ],
-                                             &drain.sides[APACHE])
-                          : code;
-    code = code == CLI_OK ? side_read(cli, &drain.sides[APACHE], 0) : code;
-    code = code == CLI_OK ? check_names(&drain) : code;
-    code = code == CLI_OK ? run(&drain) : code;
+    enum cli_exit code = open_sides(&drain, &source);
+    if (code == CLI_OK) {
+        code = run(&drain);
+    }
     side_close(&drain.sides[APACHE]);
     side_close(&drain.sides[RAFTMQ]);
     source_close(&source);
@@ -80,11 +98,17 @@ static enum cli_exit run_on_sides(struct cli *cli, const struct drain_options *o
  * metadata_copy(). */
 static enum cli_exit find_missing(struct drain *drain, int to, json_t **rows)
 {
+    *rows = NULL;
     enum cli_exit code = side_read(drain->cli, &drain->sides[!to], METADATA_PARTS);
-    code = code == CLI_OK ? side_read(drain->cli, &drain->sides[to], METADATA_PARTS | SURVEY_QUEUES)
-                          : code;
-    *rows = code == CLI_OK ? metadata_copy(&drain->sides[!to], &drain->sides[to], true) : NULL;
-    return code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = side_read(drain->cli, &drain->sides[to], METADATA_PARTS | SURVEY_QUEUES);
+    if (code != CLI_OK) {
+        return code;
+    }
+    *rows = metadata_copy(&drain->sides[!to], &drain->sides[to], true);
+    return CLI_OK;
 }
 
 static enum cli_exit copy_metadata(struct drain *drain)

@@ -3,6 +3,7 @@
 #include "admin/format/output.h"
 #include "admin/migrate/mirrors.h"
 #include "admin/migrate/sides.h"
+#include "common/base/scoped.h"
 #include "common/remoting/codes.h"
 
 #include <stdlib.h>
@@ -126,38 +127,70 @@ static enum cli_exit choose_rate(struct cli *cli, struct mirror *mirror, int64_t
     return code;
 }
 
-static enum cli_exit run_start(struct cli *cli, const void *opaque, char **arguments)
+static enum cli_exit start_mirrors(struct cli *cli, const struct mirror_options *options,
+                                   const struct cli *source, const struct side *from,
+                                   const struct side *to)
 {
-    const struct mirror_options *options = opaque;
     struct mirror_wish wish = {.action = options->standby ? "standby" : "start"};
-    struct cli source;
-    struct side from = {0};
-    struct side to = {0};
-    bool well;
-    (void)arguments;
-    enum cli_exit code = source_open(cli, &options->source, &source);
-    code = code == CLI_OK ? side_open_target(cli, &to) : code;
-    code = code == CLI_OK ? side_open_source(&source, options->choice, &to, &from) : code;
-    code = code == CLI_OK ? side_read(cli, &from, 0) : code;
-    code = code == CLI_OK ? check_targets(cli, &from, &to) : code;
-    code = code == CLI_OK && options->standby ? check_logs(cli, &source, &from) : code;
-    for (size_t i = 0; code == CLI_OK && i < from.count; i++) {
-        struct mirror mirror = {.group = side_find(&to, from.surveys[i].name)->broker};
+    enum cli_exit code = CLI_OK;
+    for (size_t i = 0; code == CLI_OK && i < from->count; i++) {
+        struct mirror mirror = {.group = side_find(to, from->surveys[i].name)->broker};
         code = choose_rate(cli, &mirror, options->rate_mib, &wish.rate);
         if (code == CLI_OK) {
-            code = tell_source(cli, &mirror, &source, from.surveys[i].raftmq, options->leave_routes,
+            code = tell_source(cli, &mirror, source, from->surveys[i].raftmq, options->leave_routes,
                                wish);
         }
         json_decref(mirror.status);
         if (code != CLI_OK && i > 0) {
             cli_fail(cli, code, "%zu of %zu mirrors have started; the command can be repeated", i,
-                     from.count);
+                     from->count);
         }
     }
-    side_close(&from);
-    side_close(&to);
-    source_close(&source);
-    return code == CLI_OK ? show(cli, options->choice.broker, &well) : code;
+    return code;
+}
+
+static enum cli_exit check_and_start(struct cli *cli, const struct mirror_options *options)
+{
+    SCOPED(source_close) struct cli source = {0};
+    SCOPED(side_close) struct side to = {0};
+    SCOPED(side_close) struct side from = {0};
+    enum cli_exit code = source_open(cli, &options->source, &source);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = side_open_target(cli, &to);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = side_open_source(&source, options->choice, &to, &from);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = side_read(cli, &from, 0);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = check_targets(cli, &from, &to);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = options->standby ? check_logs(cli, &source, &from) : CLI_OK;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return start_mirrors(cli, options, &source, &from, &to);
+}
+
+static enum cli_exit run_start(struct cli *cli, const void *opaque, char **arguments)
+{
+    const struct mirror_options *options = opaque;
+    bool well;
+    (void)arguments;
+    enum cli_exit code = check_and_start(cli, options);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return show(cli, options->choice.broker, &well);
 }
 
 /* --- set ---------------------------------------------------------------------------------- */
@@ -168,22 +201,26 @@ static enum cli_exit replace_source(struct cli *cli, const struct mirror_options
                                     struct mirror *mirror)
 {
     const struct side nobody = {0};
-    struct cli source;
-    struct side from = {0};
+    SCOPED(source_close) struct cli source = {0};
+    SCOPED(side_close) struct side from = {0};
     const struct side_choice choice = {.broker = mirror->name};
     const char *kind = json_member_word(json_object_get(mirror->status, "source"), "kind");
     enum cli_exit code = source_open(cli, &options->source, &source);
-    if (code == CLI_OK && mirror_phase_is_passive(mirror->phase)) {
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (mirror_phase_is_passive(mirror->phase)) {
         code = side_open_source(&source, choice, &nobody, &from);
-        code = code == CLI_OK ? side_read(cli, &from, 0) : code;
+        if (code != CLI_OK) {
+            return code;
+        }
+        code = side_read(cli, &from, 0);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    if (code == CLI_OK) {
-        code = tell_source(cli, mirror, &source, strcmp(kind, "raftmq") == 0, options->leave_routes,
-                           (struct mirror_wish){.action = "source"});
-    }
-    side_close(&from);
-    source_close(&source);
-    return code;
+    return tell_source(cli, mirror, &source, strcmp(kind, "raftmq") == 0, options->leave_routes,
+                       (struct mirror_wish){.action = "source"});
 }
 
 static enum cli_exit run_set(struct cli *cli, const void *opaque, char **arguments)

@@ -2,6 +2,7 @@
  * and how long the copy would take. */
 #include "admin/format/output.h"
 #include "admin/migrate/plan.h"
+#include "common/base/scoped.h"
 
 enum { MIB = 1024 * 1024 };
 
@@ -124,26 +125,24 @@ static enum cli_exit run_plan(struct cli *cli, const void *opaque, char **argume
                                        .wants_target = !options->no_target,
                                        .rate = options->rate_mib * MIB,
                                        .sample_ms = (uint64_t)options->sample_ms};
-    struct cli source;
+    SCOPED(source_close) struct cli source = {0};
     struct cli quiet = *cli;
-    struct side target = {0};
-    struct side brokers = {0};
+    SCOPED(side_close) struct side target = {0};
+    SCOPED(side_close) struct side brokers = {0};
     (void)arguments;
     quiet.err = NULL;
     enum cli_exit code = source_open(cli, &options->source, &source);
-    if (code == CLI_OK && wishes.wants_target && side_open_target(&quiet, &target) != CLI_OK) {
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (wishes.wants_target && side_open_target(&quiet, &target) != CLI_OK) {
         side_close(&target);
     }
-    if (code == CLI_OK) {
-        code = side_open_source(&source, options->choice, &target, &brokers);
+    code = side_open_source(&source, options->choice, &target, &brokers);
+    if (code != CLI_OK) {
+        return code;
     }
-    if (code == CLI_OK) {
-        code = report(cli, plan_make(&source, &brokers, &target, &wishes), wishes.copies);
-    }
-    side_close(&brokers);
-    side_close(&target);
-    source_close(&source);
-    return code;
+    return report(cli, plan_make(&source, &brokers, &target, &wishes), wishes.copies);
 }
 
 static const struct cli_flag plan_flags[] = {

@@ -5,6 +5,7 @@
 #include "admin/migrate/mirrors.h"
 #include "admin/migrate/source.h"
 #include "common/base/clock.h"
+#include "common/base/scoped.h"
 
 #include <unistd.h>
 
@@ -263,20 +264,32 @@ static void tell_of_deletions(struct switching *switching)
     }
 }
 
+static enum cli_exit await_cutover(struct cli *cli, struct mirror *mirror)
+{
+    enum cli_exit code = follow(cli, mirror);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return has_switched(mirror->phase) ? await_route(cli, mirror) : report_abort(cli, mirror);
+}
+
 static enum cli_exit cut_over(struct switching *switching)
 {
     struct cli *cli = switching->cli;
     const struct switch_options *options = switching->options;
     bool first = true;
     enum cli_exit code = check_none_left_behind(switching, "nothing was changed: ");
-    code = code == CLI_OK ? check_routes(switching) : code;
+    if (code == CLI_OK) {
+        code = check_routes(switching);
+    }
     tell_of_deletions(switching);
-    code = code != CLI_OK
-               ? code
-               : confirm_change(switching, mirror_phase_is_passive,
-                                "will reject writes there and leave the route, and raftmq serves "
-                                "the clients instead; their requests to it fail until their next "
-                                "route poll, by default for up to 30 s");
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = confirm_change(switching, mirror_phase_is_passive,
+                          "will reject writes there and leave the route, and raftmq serves "
+                          "the clients instead; their requests to it fail until their next "
+                          "route poll, by default for up to 30 s");
     for (size_t i = 0; code == CLI_OK && i < switching->mirrors.count; i++) {
         struct mirror *mirror = &switching->mirrors.at[i];
         if (!is_unfinished(mirror->phase)) {
@@ -293,10 +306,7 @@ static enum cli_exit cut_over(struct switching *switching)
         first = false;
         code = control(cli, mirror, (struct mirror_wish){.action = "cutover"});
         if (code == CLI_OK && !options->no_wait) {
-            code = follow(cli, mirror);
-            code =
-                code == CLI_OK && !has_switched(mirror->phase) ? report_abort(cli, mirror) : code;
-            code = code == CLI_OK ? await_route(cli, mirror) : code;
+            code = await_cutover(cli, mirror);
         }
     }
     return code == CLI_OK ? check_none_left_behind(switching, "the cut-over is done, but ") : code;
@@ -432,18 +442,18 @@ static enum cli_exit finish(struct switching *switching)
 {
     struct cli *cli = switching->cli;
     struct mirrors *mirrors = &switching->mirrors;
-    struct buf names = {0};
-    enum cli_exit code = CLI_OK;
+    SCOPED(buf_close) struct buf names = {0};
     if (list_names(mirrors, is_unfinished, &names) > 0) {
-        code = cli_fail(cli, CLI_FAILED, "nothing was changed: the cut-over of %s is not done",
+        return cli_fail(cli, CLI_FAILED, "nothing was changed: the cut-over of %s is not done",
                         buf_text(&names));
     }
-    buf_close(&names);
-    code = code == CLI_OK ? check_none_left_behind(switching, "nothing was changed: ") : code;
-    code = code == CLI_OK ? confirm_change(switching, is_done,
-                                           "will leave its nameservers, unless they are raftmq's "
-                                           "own, and clients that still ask there lose the route")
-                          : code;
+    enum cli_exit code = check_none_left_behind(switching, "nothing was changed: ");
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = confirm_change(switching, is_done,
+                          "will leave its nameservers, unless they are raftmq's "
+                          "own, and clients that still ask there lose the route");
     for (size_t i = 0; code == CLI_OK && i < mirrors->count; i++) {
         if (is_done(mirrors->at[i].phase)) {
             code = control(cli, &mirrors->at[i], (struct mirror_wish){.action = "finish"});

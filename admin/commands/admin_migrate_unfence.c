@@ -5,6 +5,7 @@
 #include "admin/migrate/markers.h"
 #include "admin/migrate/sides.h"
 #include "common/base/config_syntax.h"
+#include "common/base/scoped.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
@@ -468,22 +469,28 @@ static enum cli_exit run_unfence(struct cli *cli, const void *opaque, char **arg
 {
     const struct unfence_options *options = opaque;
     const struct side nobody = {0};
-    struct rescue rescue = {.cli = cli, .options = options, .rows = json_array()};
-    struct cli source;
-    struct side side = {0};
+    SCOPED(source_close) struct cli source = {0};
+    SCOPED(side_close) struct side side = {0};
     (void)arguments;
     enum cli_exit code = source_open(cli, &options->source, &source);
-    code = code == CLI_OK ? side_open_source(&source, options->choice, &nobody, &side) : code;
-    rescue.source = cli_quiet(&source);
-    for (size_t i = 0; code == CLI_OK && i < side.count; i++) {
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = side_open_source(&source, options->choice, &nobody, &side);
+    if (code != CLI_OK) {
+        return code;
+    }
+    json_auto_t *rows = json_array();
+    struct rescue rescue = {
+        .cli = cli, .source = cli_quiet(&source), .options = options, .rows = rows};
+    for (size_t i = 0; i < side.count; i++) {
         code = side.surveys[i].raftmq ? plan_group(&rescue, &side.surveys[i])
                                       : plan_broker(&rescue, &side.surveys[i]);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    code = code == CLI_OK ? unfence(&rescue, &side) : code;
-    json_decref(rescue.rows);
-    side_close(&side);
-    source_close(&source);
-    return code;
+    return unfence(&rescue, &side);
 }
 
 static const struct cli_flag unfence_flags[] = {

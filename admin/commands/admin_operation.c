@@ -4,6 +4,7 @@
 #include "admin/cluster/operations.h"
 #include "admin/format/output.h"
 #include "common/base/decimal.h"
+#include "common/base/scoped.h"
 
 static const struct column columns[] = {
     {"ID", "id"},
@@ -28,36 +29,41 @@ static enum cli_exit run_list(struct cli *cli, const void *opaque, char **argume
 {
     (void)arguments;
     const struct change_options *options = opaque;
-    struct record record;
+    SCOPED(record_close) struct record record = {0};
     enum cli_exit code = record_open(cli, options->via, &record);
-    code = code == CLI_OK ? record_read(cli, &record, cli->timeout_ms) : code;
-    if (code == CLI_OK) {
-        json_t *rows = json_array();
-        for (size_t i = 0; i < record.topology->operation_count; i++) {
-            json_array_append_new(rows, operation_row(&record, &record.topology->operations[i]));
-        }
-        output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
+    if (code != CLI_OK) {
+        return code;
     }
-    record_close(&record);
-    return code;
+    code = record_read(cli, &record, cli->timeout_ms);
+    if (code != CLI_OK) {
+        return code;
+    }
+    json_t *rows = json_array();
+    for (size_t i = 0; i < record.topology->operation_count; i++) {
+        json_array_append_new(rows, operation_row(&record, &record.topology->operations[i]));
+    }
+    output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
+    return CLI_OK;
 }
 
 static enum cli_exit run_wait(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct change_options *options = opaque;
-    struct record record = {0};
+    SCOPED(record_close) struct record record = {0};
     int64_t id = 0;
     enum cli_exit code = parse_id(cli, arguments[0], UINT32_MAX, &id);
-    code = code == CLI_OK ? record_open(cli, options->via, &record) : code;
-    if (code == CLI_OK) {
-        code = operation_follow(cli, &record, (uint32_t)id, OPERATION_DONE, options->within_s);
-        const struct topology_operation *operation =
-            topology_operation(record.topology, (uint32_t)id);
-        if (cli->json && operation != NULL) {
-            output_json(cli, operation_row(&record, operation));
-        }
+    if (code != CLI_OK) {
+        return code;
     }
-    record_close(&record);
+    code = record_open(cli, options->via, &record);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = operation_follow(cli, &record, (uint32_t)id, OPERATION_DONE, options->within_s);
+    const struct topology_operation *operation = topology_operation(record.topology, (uint32_t)id);
+    if (cli->json && operation != NULL) {
+        output_json(cli, operation_row(&record, operation));
+    }
     return code;
 }
 

@@ -1,6 +1,7 @@
 /* raftmq producer list: the producers that are connected. */
 #include "admin/cluster/fan_out.h"
 #include "admin/format/output.h"
+#include "common/base/scoped.h"
 #include "common/remoting/codes.h"
 
 struct list_options {
@@ -45,11 +46,16 @@ static enum cli_exit read_group(struct cli *cli, const struct broker_data *broke
                                 json_t *known)
 {
     struct command request;
-    struct cli_reply reply = {0};
+    SCOPED(cli_reply_close) struct cli_reply reply = {0};
     command_init_request(&request, REQUEST_GET_ALL_PRODUCER_INFO, 1);
     enum cli_exit code = ask_leader(cli, broker, &request, &reply);
-    json_t *table = code == CLI_OK ? json_parse(reply.command.body) : NULL;
-    code = code == CLI_OK && table == NULL ? cli_nonsense(cli, broker->name) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    json_auto_t *table = json_parse(reply.command.body);
+    if (table == NULL) {
+        return cli_nonsense(cli, broker->name);
+    }
     const char *group;
     json_t *connections;
     json_object_foreach(json_object_get(table, "data"), group, connections)
@@ -62,9 +68,7 @@ static enum cli_exit read_group(struct cli *cli, const struct broker_data *broke
             add_connection(known, group, broker, json_array_get(connections, i));
         }
     }
-    json_decref(table);
-    cli_reply_close(&reply);
-    return code;
+    return CLI_OK;
 }
 
 static enum cli_exit run_list(struct cli *cli, const void *opaque, char **arguments)

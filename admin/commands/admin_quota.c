@@ -1,6 +1,7 @@
 /* raftmq quota: shows and changes the limits of users, topics and consumer groups. */
 #include "admin/cluster/copied_change.h"
 #include "admin/format/output.h"
+#include "common/base/scoped.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>
@@ -93,18 +94,26 @@ static void add_row(struct survey *survey, const json_t *subject, const char *na
 
 static enum cli_exit ask_group(struct survey *survey, const struct broker_data *broker)
 {
-    struct cli_reply reply = {0};
+    SCOPED(cli_reply_close) struct cli_reply reply = {0};
     enum cli_exit code = ask_leader(survey->cli, broker, &survey->request, &reply);
+    if (code != CLI_OK) {
+        return code;
+    }
     // The dry run of a deletion returns no body, unlike that of new limits, so list the present
     // quotas instead.
-    if (code == CLI_OK && survey->request.code == REQUEST_RAFTMQ_SET_QUOTA &&
-        reply.command.body.size == 0) {
+    if (survey->request.code == REQUEST_RAFTMQ_SET_QUOTA && reply.command.body.size == 0) {
         struct command listing;
         command_init_request(&listing, REQUEST_RAFTMQ_LIST_QUOTAS, 1);
         code = add_subject(survey, &listing);
-        code = code == CLI_OK ? ask_leader(survey->cli, broker, &listing, &reply) : code;
+        if (code != CLI_OK) {
+            return code;
+        }
+        code = ask_leader(survey->cli, broker, &listing, &reply);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    json_t *subjects = code == CLI_OK ? json_parse(reply.command.body) : NULL;
+    json_auto_t *subjects = json_parse(reply.command.body);
     for (size_t i = 0; i < json_array_size(subjects); i++) {
         json_t *subject = json_array_get(subjects, i);
         const char *name;
@@ -114,11 +123,9 @@ static enum cli_exit ask_group(struct survey *survey, const struct broker_data *
             add_row(survey, subject, name, limit);
         }
     }
-    survey->answered += code == CLI_OK;
+    survey->answered++;
     survey->unaware += json_is_false(json_object_get(json_array_get(subjects, 0), "exists"));
-    json_decref(subjects);
-    cli_reply_close(&reply);
-    return code;
+    return CLI_OK;
 }
 
 static enum cli_exit ask_all(struct survey *survey)

@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/scoped.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/security/credentials_file.h"
 
@@ -156,37 +157,46 @@ static enum cli_exit await_return(struct restart *restart, const char *id, const
     return cli_fail(&teller, CLI_FAILED, "node %s is not back: %s", id, restart->why);
 }
 
+static enum cli_exit drain_and_restart(struct restart *restart, char *id, const char *address,
+                                       const json_t *booted)
+{
+    struct cli *cli = restart->cli;
+    output_line(cli->err, "node %s: draining", id);
+    enum cli_exit code = drain(restart, id, true);
+    if (code != CLI_OK) {
+        return code;
+    }
+    // Check the cluster's health again, since another node may have failed during the drain.
+    while (!is_healthy(restart)) {
+        if (!may_wait(restart)) {
+            return cli_fail(cli, CLI_DEGRADED, "node %s was not restarted: %s", id, restart->why);
+        }
+    }
+    output_line(cli->err, "node %s: restarting", id);
+    code = run_command(restart, id, address);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return await_return(restart, id, address, booted);
+}
+
 static enum cli_exit restart_node(struct restart *restart, const json_t *node)
 {
     struct cli *cli = restart->cli;
     const char *address = json_member_word(node, "address");
     char id[DECIMAL_SIZE_MAX + 1];
     snprintf(id, sizeof id, "%lld", (long long)json_member_number(node, "memberId"));
-    json_t *booted = boot_time(restart, address);
+    json_auto_t *booted = boot_time(restart, address);
     if (booted == NULL || strchr(address, ':') == NULL) {
-        json_decref(booted);
         return cli_fail(cli, CLI_UNREACHABLE, "node %s does not respond at %s", id, address);
     }
-    output_line(cli->err, "node %s: draining", id);
-    enum cli_exit code = drain(restart, id, true);
-    // Check the cluster's health again, since another node may have failed during the drain.
-    while (code == CLI_OK && !is_healthy(restart)) {
-        code = may_wait(restart)
-                   ? code
-                   : cli_fail(cli, CLI_DEGRADED, "node %s was not restarted: %s", id, restart->why);
-    }
-    if (code == CLI_OK) {
-        output_line(cli->err, "node %s: restarting", id);
-        code = run_command(restart, id, address);
-    }
-    code = code == CLI_OK ? await_return(restart, id, address, booted) : code;
+    enum cli_exit code = drain_and_restart(restart, id, address, booted);
     if (code != CLI_OK) {
         struct restart undo = *restart;
         undo.cli = &undo.quiet;
         undo.quiet.json = false;
         drain(&undo, id, false);
     }
-    json_decref(booted);
     return code;
 }
 
@@ -194,16 +204,22 @@ static enum cli_exit restart_node(struct restart *restart, const json_t *node)
 static enum cli_exit choose(struct restart *restart, json_t *chosen)
 {
     struct cli *cli = restart->cli;
-    struct brokers brokers;
+    SCOPED(brokers_close) struct brokers brokers = {0};
     enum cli_exit code = brokers_find(cli, &brokers);
-    json_t *groups = code == CLI_OK ? groups_status(cli, &brokers, NULL) : json_array();
-    json_t *nodes = nodes_of_groups(groups);
+    if (code != CLI_OK) {
+        return code;
+    }
+    json_auto_t *groups = groups_status(cli, &brokers, NULL);
+    json_auto_t *nodes = nodes_of_groups(groups);
     struct slice rest = slice_text(restart->options->nodes);
-    code = code == CLI_OK ? groups_check_access(cli, groups, CLI_FAILED) : code;
+    code = groups_check_access(cli, groups, CLI_FAILED);
+    if (code != CLI_OK) {
+        return code;
+    }
     if (restart->options->nodes == NULL) {
         json_array_extend(chosen, nodes);
     }
-    for (struct slice item; code == CLI_OK && config_next_item(&rest, ',', &item);) {
+    for (struct slice item; config_next_item(&rest, ',', &item);) {
         int64_t id = 0;
         size_t at = decimal_parse(item, &id) ? 0 : json_array_size(nodes);
         while (at < json_array_size(nodes) &&
@@ -211,13 +227,10 @@ static enum cli_exit choose(struct restart *restart, json_t *chosen)
             at++;
         }
         if (json_array_append(chosen, json_array_get(nodes, at)) != 0) {
-            code = cli_fail(cli, CLI_NOT_FOUND, "no node %.*s responds", SLICE_ARGS(item));
+            return cli_fail(cli, CLI_NOT_FOUND, "no node %.*s responds", SLICE_ARGS(item));
         }
     }
-    json_decref(nodes);
-    json_decref(groups);
-    brokers_close(&brokers);
-    return code;
+    return CLI_OK;
 }
 
 static enum cli_exit restart_all(struct cli *cli, const struct restart_options *options)

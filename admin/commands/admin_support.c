@@ -100,7 +100,7 @@ static enum cli_exit run_bundle(struct cli *cli, const void *options, char **arg
     (void)options;
     strftime(name, sizeof name, "raftmq-support-%Y%m%dT%H%M%SZ.json", gmtime_r(&now, &fields));
     const char *path = arguments[0] != NULL ? arguments[0] : name;
-    json_t *bundle =
+    json_auto_t *bundle =
         json_pack("{s:s, s:I}", "version", RAFTMQ_VERSION, "createdTime", (json_int_t)now_ms);
     int incomplete = 0;
     for (size_t i = 0; i < OUTPUT_COUNT(commands); i++) {
@@ -116,15 +116,18 @@ static enum cli_exit run_bundle(struct cli *cli, const void *options, char **arg
     // Any denial so far was reported only into the bundle, so report it to the operator too.
     cli->denial->told = false;
     enum cli_exit code = groups_check_access(cli, groups, CLI_FAILED);
-    code = code == CLI_OK ? write_bundle(cli, path, bundle) : code;
-    if (code == CLI_OK) {
-        output_object(
-            cli,
-            json_pack("{s:o, s:i}", "file", json_slice(slice_text(path)), "incomplete", incomplete),
-            members, OUTPUT_COUNT(members));
+    if (code != CLI_OK) {
+        return code;
     }
-    json_decref(bundle);
-    return code;
+    code = write_bundle(cli, path, bundle);
+    if (code != CLI_OK) {
+        return code;
+    }
+    output_object(
+        cli,
+        json_pack("{s:o, s:i}", "file", json_slice(slice_text(path)), "incomplete", incomplete),
+        members, OUTPUT_COUNT(members));
+    return CLI_OK;
 }
 
 const struct cli_command support_commands[] = {

@@ -184,7 +184,10 @@ static enum cli_exit turn_off(const struct setup *setup)
 {
     struct cli *cli = setup->cli;
     enum cli_exit code = setup->options->force ? CLI_OK : check_homes_listed(setup);
-    code = code == CLI_OK ? write_all(setup, "-" ATTRIBUTE_KEY_WINDOW, NULL) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = write_all(setup, "-" ATTRIBUTE_KEY_WINDOW, NULL);
     if (code != CLI_OK) {
         return code;
     }

@@ -107,12 +107,18 @@ static enum cli_exit describe_at(struct cli *cli, const char *topic,
                                  const struct broker_data *group, json_t *rows, bool *withheld)
 {
     struct command request;
-    json_t *detail = NULL;
+    json_auto_t *detail = NULL;
     size_t first = json_array_size(rows);
     command_init_request(&request, REQUEST_RAFTMQ_TOPIC_DETAIL, 1);
     command_add(&request, "topic", slice_text(topic));
     enum cli_exit code = topic_queues_at(cli, topic, group, rows);
-    code = code == CLI_OK ? ask_if_supported(cli, group, &request, &detail) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = ask_if_supported(cli, group, &request, &detail);
+    if (code != CLI_OK) {
+        return code;
+    }
     for (size_t i = first; detail != NULL && i < json_array_size(rows); i++) {
         add_detail(json_array_get(rows, i), detail);
     }
@@ -121,8 +127,7 @@ static enum cli_exit describe_at(struct cli *cli, const char *topic,
                  SLICE_ARGS(group->name), topic);
     }
     *withheld |= json_is_true(json_object_get(detail, "withheld"));
-    json_decref(detail);
-    return code;
+    return CLI_OK;
 }
 
 /* Prints `rows` as a table unless there are none, and frees them. */

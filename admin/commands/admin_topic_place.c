@@ -209,18 +209,19 @@ static enum cli_exit resize(struct change *change)
         return cli_fail(change->cli, CLI_NOT_FOUND, "%s has no write queues of topic %s", broker,
                         places->topic);
     }
-    enum cli_exit code = CLI_OK;
-    json_t *plan = json_array();
-    for (size_t i = 0; code == CLI_OK && i < places->count; i++) {
+    json_auto_t *plan = json_array();
+    for (size_t i = 0; i < places->count; i++) {
         const struct topic_place *place = &places->places[i];
         if (gets_queues(change, place)) {
             plan_add(plan, place, "resize", queues);
             bool shrinks = queues < place->config.read_queues || queues < writable(place);
-            code = shrinks ? require_drain(change->cli, place) : CLI_OK;
+            enum cli_exit code = shrinks ? require_drain(change->cli, place) : CLI_OK;
+            if (code != CLI_OK) {
+                return code;
+            }
         }
     }
-    code = code == CLI_OK ? plan_confirm(change, json_incref(plan)) : code;
-    json_decref(plan);
+    enum cli_exit code = plan_confirm(change, json_incref(plan));
     for (size_t i = 0; code == CLI_OK && i < places->count; i++) {
         struct topic_config config = places->places[i].config;
         config.read_queues = queues;
@@ -451,14 +452,24 @@ static enum cli_exit withdraw(struct change *change)
             places->topic);
     }
     enum cli_exit code = require_drain(cli, place);
-    if (code == CLI_OK) {
-        json_t *plan = json_array();
-        plan_add(plan, place, "withdraw", 0);
-        code = plan_confirm(change, plan);
+    if (code != CLI_OK) {
+        return code;
     }
-    code = code == CLI_OK ? retention_confirm(change, place) : code;
-    code = code != CLI_OK || is_withdrawn(place) ? code : begin_withdrawal(change, place);
-    return code == CLI_OK && !cli->dry_run ? await_gone(change, place) : code;
+    json_t *plan = json_array();
+    plan_add(plan, place, "withdraw", 0);
+    code = plan_confirm(change, plan);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = retention_confirm(change, place);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = is_withdrawn(place) ? CLI_OK : begin_withdrawal(change, place);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return cli->dry_run ? CLI_OK : await_gone(change, place);
 }
 
 /* --- The commands ------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 #include "admin/cluster/fan_out.h"
 #include "admin/cluster/users.h"
 #include "admin/format/output.h"
+#include "common/base/scoped.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -54,17 +55,18 @@ static enum cli_exit put(struct cli *cli, const struct user_options *options, in
                          const char *name)
 {
     struct command request;
-    json_t *info = json_pack("{s:s, s:s*, s:s*}", "username", name, "userType", options->type,
-                             "userStatus", options->status);
+    json_auto_t *info = json_pack("{s:s, s:s*, s:s*}", "username", name, "userType", options->type,
+                                  "userStatus", options->status);
     if (info == NULL) {
         return cli_fail(cli, CLI_USAGE, "the arguments must be UTF-8");
     }
     init_request(&request, request_code, name);
     enum cli_exit code =
         options->file == NULL ? CLI_OK : add_secret(cli, options->file, name, info);
-    code = code == CLI_OK ? users_change(cli, options->broker, &request, info) : code;
-    json_decref(info);
-    return code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return users_change(cli, options->broker, &request, info);
 }
 
 static enum cli_exit run_create(struct cli *cli, const void *opaque, char **arguments)
@@ -184,26 +186,31 @@ static enum cli_exit run_sync(struct cli *cli, const void *opaque, char **argume
     static const struct column columns[] = {
         {"GROUP", "group"}, {"USER", "username"}, {"RESULT", "result"}};
     const struct user_options *options = opaque;
-    struct sync sync = {.cli = cli, .prune = options->prune};
-    struct fan_out fan;
+    SCOPED(fan_close) struct fan_out fan = {0};
     fan_open(cli, &fan, options->broker);
-    const struct broker_data *source = brokers_group(&fan.brokers, arguments[0]);
-    enum cli_exit code =
-        fan.code == CLI_OK ? broker_check(cli, &fan.brokers, arguments[0]) : fan.code;
-    code = code == CLI_OK ? users_of_group(cli, source, &sync.wanted) : code;
-    if (code == CLI_OK) {
-        sync.rows = json_array();
-        fan.persists = true;
-        fan_excuse(&fan, source);
-        FAN_OUT(group, &fan)
-        {
-            fan_note(&fan, sync_group(&sync, group));
-        }
-        code = fan_end(&fan, FAN_NOT_CHANGED);
-        output_rows(cli, sync.rows, columns, OUTPUT_COUNT(columns));
+    if (fan.code != CLI_OK) {
+        return fan.code;
     }
-    json_decref(sync.wanted);
-    fan_close(&fan);
+    enum cli_exit code = broker_check(cli, &fan.brokers, arguments[0]);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const struct broker_data *source = brokers_group(&fan.brokers, arguments[0]);
+    json_auto_t *wanted = NULL;
+    code = users_of_group(cli, source, &wanted);
+    if (code != CLI_OK) {
+        return code;
+    }
+    struct sync sync = {
+        .cli = cli, .wanted = wanted, .rows = json_array(), .prune = options->prune};
+    fan.persists = true;
+    fan_excuse(&fan, source);
+    FAN_OUT(group, &fan)
+    {
+        fan_note(&fan, sync_group(&sync, group));
+    }
+    code = fan_end(&fan, FAN_NOT_CHANGED);
+    output_rows(cli, sync.rows, columns, OUTPUT_COUNT(columns));
     return code;
 }
 

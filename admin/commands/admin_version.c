@@ -1,6 +1,7 @@
 /* raftmq version: prints this program's version, and with --nodes that of each node. */
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
+#include "common/base/scoped.h"
 
 static const struct cli_flag flags[] = {
     {'N', "nodes", CLI_SWITCH, NULL, "also ask the nodes for theirs", 0, 0, 0},
@@ -9,11 +10,14 @@ static const struct cli_flag flags[] = {
 
 static enum cli_exit ask_nodes(struct cli *cli, json_t *rows)
 {
-    struct brokers brokers;
+    SCOPED(brokers_close) struct brokers brokers = {0};
     enum cli_exit code = brokers_find(cli, &brokers);
-    json_t *groups = code == CLI_OK ? groups_status(cli, &brokers, NULL) : json_array();
-    json_t *nodes = nodes_of_groups(groups);
-    code = code == CLI_OK ? groups_check_access(cli, groups, CLI_FAILED) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    json_auto_t *groups = groups_status(cli, &brokers, NULL);
+    json_auto_t *nodes = nodes_of_groups(groups);
+    code = groups_check_access(cli, groups, CLI_FAILED);
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         json_t *node = json_array_get(nodes, i);
         json_array_append_new(rows, json_pack("{s:I, s:s, s:I}", "node",
@@ -21,9 +25,6 @@ static enum cli_exit ask_nodes(struct cli *cli, json_t *rows)
                                               json_member_word(node, "version"), "featureLevel",
                                               json_member_number(node, "featureLevelSupported")));
     }
-    json_decref(nodes);
-    json_decref(groups);
-    brokers_close(&brokers);
     return code;
 }
 

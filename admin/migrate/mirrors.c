@@ -66,11 +66,15 @@ enum cli_exit mirrors_open(struct cli *cli, const char *name, struct mirrors *mi
 {
     *mirrors = (struct mirrors){.all = name == NULL};
     enum cli_exit code = brokers_find(cli, &mirrors->brokers);
-    code = code == CLI_OK ? broker_check(cli, &mirrors->brokers, name) : code;
-    const struct cluster_info *info = &mirrors->brokers.info;
-    if (code == CLI_OK) {
-        mirrors->at = mem_alloc(info->broker_count * sizeof *mirrors->at);
+    if (code != CLI_OK) {
+        return code;
     }
+    code = broker_check(cli, &mirrors->brokers, name);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const struct cluster_info *info = &mirrors->brokers.info;
+    mirrors->at = mem_alloc(info->broker_count * sizeof *mirrors->at);
     for (size_t i = 0; code == CLI_OK && i < info->broker_count; i++) {
         struct mirror *mirror = &mirrors->at[mirrors->count];
         bool supported;
