@@ -194,6 +194,7 @@ static enum cli_exit move_writes(struct drain *drain, json_t *rows)
     // send.
     for (int turn = 0; code == CLI_OK && turn < BOTH; turn++) {
         int side = wanted[APACHE] ? turn : !turn;
+        ASSERT(turn > 0 || wanted[side]);
         code = writes_set(drain->cli, &drain->sides[side], side_names[side], wanted[side], rows);
     }
     return code;

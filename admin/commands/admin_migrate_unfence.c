@@ -416,6 +416,7 @@ static size_t count_rows(const json_t *rows, const char *result)
 
 static enum cli_exit restore_rows(struct rescue *rescue, const struct side *side, bool masters)
 {
+    ASSERT(!rescue->cli->dry_run);
     enum cli_exit code = CLI_OK;
     for (size_t i = 0; i < json_array_size(rescue->rows); i++) {
         json_t *row = json_array_get(rescue->rows, i);

@@ -160,6 +160,7 @@ static enum cli_exit await_return(struct restart *restart, const char *id, const
 static enum cli_exit drain_and_restart(struct restart *restart, char *id, const char *address,
                                        const json_t *booted)
 {
+    ASSERT(!restart->cli->dry_run);
     struct cli *cli = restart->cli;
     output_line(cli->err, "node %s: draining", id);
     enum cli_exit code = drain(restart, id, true);

@@ -156,6 +156,7 @@ static enum cli_exit delete_at(struct deletion *deletion, const struct broker_da
  * groups that are down. Returns true if the record accepted that. */
 static bool finish_everywhere(struct deletion *deletion)
 {
+    ASSERT(deletion->fan.only == NULL && !is_lmq(deletion));
     struct cli *cli = deletion->cli;
     struct fan_out *fan = &deletion->fan;
     bool recorded =
@@ -196,6 +197,7 @@ static bool may_exist(struct deletion *deletion)
  * the topic. */
 static void delete_again_where_it_was_not(struct deletion *deletion)
 {
+    ASSERT(deletion->fan.only == NULL && !deletion->cli->dry_run);
     struct fan_out *fan = &deletion->fan;
     struct cli quiet = cli_quiet(deletion->cli);
     for (size_t i = 0; i < fan->count; i++) {

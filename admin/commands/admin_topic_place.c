@@ -393,6 +393,7 @@ static enum cli_exit await_gone(const struct change *change, struct topic_place 
  * queues still accept sends, so producers do not fail while they learn the new route. */
 static enum cli_exit begin_withdrawal(const struct change *change, const struct topic_place *place)
 {
+    ASSERT(place->drains);
     struct cli *cli = change->cli;
     struct topic_config config = place->config;
     config.read_queues =
