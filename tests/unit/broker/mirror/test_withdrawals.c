@@ -146,12 +146,26 @@ static void a_diverged_queue_keeps_the_delays_of_its_topic(void **state)
     expect_kept_until_copied(QUEUE_DIVERGED, 2);
 }
 
+/* A new engine has yet to find out whether the queue has diverged. */
+static void an_unproven_queue_keeps_the_delays_of_its_topic(void **state)
+{
+    (void)state;
+    queue_of(STOPPED)->unproven = true;
+    run_rounds();
+    assert_false(site->withdrawn[STOPPED]);
+    assert_true(site->withdrawn[SOUND]);
+    queue_of(STOPPED)->unproven = false;
+    run_rounds();
+    assert_true(site->withdrawn[STOPPED]);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_halted_queue_keeps_the_delays_of_its_topic),
         TEST(a_diverged_queue_keeps_the_delays_of_its_topic),
+        TEST(an_unproven_queue_keeps_the_delays_of_its_topic),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -485,9 +485,25 @@ static void step_catch_up(struct copier *copier, struct context *context)
     }
 }
 
+/* A new engine does not know yet whether an earlier one found that the queue has diverged. */
+static bool is_unchecked(const struct copy_queue *queue)
+{
+    return queue->cursor < 0 || queue->unproven;
+}
+
+bool copier_has_unchecked(struct copier *copier)
+{
+    bool unchecked = false;
+    COPIER_FOREACH(queue, copier)
+    {
+        unchecked |= is_unchecked(queue);
+    }
+    return unchecked;
+}
+
 static bool is_left_out(const struct copy_queue *queue)
 {
-    return queue->health == QUEUE_DIVERGED ||
+    return queue->health == QUEUE_DIVERGED || is_unchecked(queue) ||
            (queue->owed_end > 0 && queue->cursor < queue->owed_end);
 }
 

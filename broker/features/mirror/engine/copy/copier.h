@@ -155,6 +155,9 @@ void copier_diverge(struct copier *copier, struct context *context, struct copy_
 /* Whether the last catch-up failed to copy some queue of this topic to its end. An empty name means
  * any topic, and then the call visits every queue. */
 bool copier_left_out(struct copier *copier, struct slice topic);
+/* Whether some queue's copy has yet to be compared with the source since this engine started. Such
+ * a queue counts as left out meanwhile. Visits every queue. */
+bool copier_has_unchecked(struct copier *copier);
 
 /* Advances the copying. With `throttled`, it requests no further messages from the source. */
 void copier_step(struct copier *copier, struct context *context, bool throttled);

@@ -64,6 +64,9 @@ static enum task carry_pending(struct cutover *cutover, bool still)
     if (cutover->context->apache) {
         return apache_pending_step(cutover->apache, cutover->context, cutover->copy, still);
     }
+    if (still && copier_has_unchecked(&cutover->copy->copier)) {
+        return TASK_WORKING;
+    }
     cutover->standby.with_pops = still;
     enum task task = step_await(cutover, &cutover->standby.rounds);
     // Fail if messages that have ended at the source were kept here, since they would be delivered
