@@ -264,10 +264,14 @@ static uint64_t safe_until(struct retention *retention, uint64_t due, uint64_t s
 
 /* Packs need either a working archive or, without one, space on this disk. Nothing else, and no
  * amount of waiting, justifies deleting a message that is to have a pack. */
-static bool cannot_pack(const struct broker *broker)
+static bool cannot_pack(const struct broker *broker, const struct storage_view *storage)
 {
-    return history_archives(broker) ? history_archive_is_down(broker)
-                                    : broker->disk_full && !broker->keeps_space;
+    if (history_archives(broker)) {
+        return history_archive_is_down(broker);
+    }
+    // A pack passes through the log, which may need a new segment, and then enters the store.
+    uint64_t needed = (UINT64_C(2) * PACK_SIZE_TARGET) + SEGMENT_SIZE;
+    return broker->disk_full && !broker->keeps_space && storage->disk_available < needed;
 }
 
 /* A trim that keeps other messages must not roll back expired half messages before their time.
@@ -361,7 +365,7 @@ static struct operation_cut wanted_cut(struct retention *retention)
     uint64_t limit = awaits_expired(retention, keeps ? plan.end : 0) ? 0 : safe;
     // Beyond this, messages are lost, so a trim goes further only if that frees a segment.
     uint64_t harmless = lower(age.end, limit);
-    if (!copies && cannot_pack(broker)) {
+    if (!copies && cannot_pack(broker, &storage)) {
         limit = higher(limit, space.end);
     }
     // Copies take space from a full disk, so they are made only for segments that can then go.

@@ -39,7 +39,7 @@ struct history_demand {
  * store_attempt(). */
 uint64_t history_survey(struct broker *broker, const struct history_demand *demand);
 /* Whether this leader's uploads have done nothing but fail for a while: those of its current pack,
- * or those of the backup if no pack can be tried. An upload that is slow or hangs has not failed.
+ * or those of the backup if no pack can be tried. The last failure must be recent.
  * Call it only with an archive, and after history_survey(). */
 bool history_archive_is_down(const struct broker *broker);
 /* Returns whether a pack of messages from the log was recorded since the last call. */

@@ -19,6 +19,8 @@ enum {
     RUN_SPAN_DIVISOR = 8,
     /* An archive counts as down when every attempt at an upload has failed for so long. */
     DOWN_MS = 10000,
+    /* It counts as down only this long after a failure, because the next attempt may succeed. */
+    FAILURE_FRESH_MS = 3000,
 };
 
 void pack_job_free(struct pack_job *job)
@@ -301,6 +303,11 @@ void packer_turn(struct broker *broker)
     }
 }
 
+static bool keeps_failing(const struct broker *broker, uint64_t first_ms, uint64_t last_ms)
+{
+    return last_ms >= first_ms + DOWN_MS && history_now_ms(broker) <= last_ms + FAILURE_FRESH_MS;
+}
+
 bool history_archive_is_down(const struct broker *broker)
 {
     const struct history_service *service = broker->history;
@@ -309,14 +316,14 @@ bool history_archive_is_down(const struct broker *broker)
     uint64_t lineage;
     if (job != NULL) {
         return job->term == broker->state.term &&
-               job->last_failed_ms >= job->first_failed_ms + DOWN_MS;
+               keeps_failing(broker, job->first_failed_ms, job->last_failed_ms);
     }
     if (service->order.until != 0 && history_place(broker, &lineage)) {
         return false; // The next pack has not been tried yet.
     }
     broker->ports->archive.health(broker->ports->archive.context, &health);
-    return health.log_last_failed_ms >=
-           u64_max(health.log_first_failed_ms, broker->led_since_ms) + DOWN_MS;
+    return keeps_failing(broker, u64_max(health.log_first_failed_ms, broker->led_since_ms),
+                         health.log_last_failed_ms);
 }
 
 void packer_tick(struct broker *broker)

@@ -171,6 +171,24 @@ static void a_slow_upload_is_awaited_even_after_a_failed_one(void **state)
     expect_a_trim_without_loss();
 }
 
+static void an_outage_that_has_ended_costs_no_message(void **state)
+{
+    (void)state;
+    scene_send("T", "", "one");
+    scene.down = true;
+    scene_grow(3);
+    scene_advance(20000);
+    scene.down = false;
+    scene.hangs = true; // The next attempt is slow.
+    scene_advance(5000);
+    fill_disks(true);
+    scene_advance(20000);
+    assert_int_equal(machine_early_deletion(scene.leader->machine).messages, 0);
+    scene.hangs = false;
+    scene_advance(3000);
+    assert_string_equal(scene_read_all(), "one");
+}
+
 static void a_trim_gives_up_a_backup_only_if_it_fails_under_this_leader(void **state)
 {
     (void)state;
@@ -228,8 +246,11 @@ static void without_an_archive_only_a_real_shortage_ends_the_wait_for_packs(void
     harness_advance(scene.harness, 30000);
     assert_int_equal(scene_cut_segment(), 0);
     leader->keeps_space = false;
+    harness_advance(scene.harness, 30000);
+    assert_int_equal(scene_cut_segment(), 0); // Sends are rejected, but a pack would fit.
+    scene.leader->storage.disk_available = SEGMENT_SIZE;
     harness_advance(scene.harness, 2000);
-    assert_int_equal(scene_cut_segment(), 1);
+    assert_int_equal(scene_cut_segment(), 2);
     scene.harness->block_reads = false;
 }
 
@@ -472,6 +493,7 @@ int main(void)
         TEST(rejecting_sends_does_not_end_the_wait_for_an_archive),
         TEST(a_segment_that_fills_slowly_gets_its_packs),
         TEST(a_slow_upload_is_awaited_even_after_a_failed_one),
+        TEST(an_outage_that_has_ended_costs_no_message),
         TEST(a_trim_gives_up_a_backup_only_if_it_fails_under_this_leader),
         TEST(a_failing_backup_costs_no_message_whose_pack_can_be_written),
         TEST(relocation_takes_no_space_while_the_trim_waits_for_packs),
