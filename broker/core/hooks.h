@@ -1,6 +1,6 @@
-/* Every function that the trunk's request handlers call in the add-ons (broker/features/README.md).
- * The add-ons define these functions. The comments say how they behave in a broker group that does
- * not use the add-on, so a reader of the trunk need not look further. Loop thread only. */
+/* The hooks of request handling: functions that the trunk declares and an add-on defines
+ * (broker/features/README.md). The comments say how they behave in a broker group that does not use
+ * the add-on, so a reader of the trunk need not look further. Loop thread only. */
 #ifndef BROKER_CORE_HOOKS_H
 #define BROKER_CORE_HOOKS_H
 
@@ -13,7 +13,7 @@ struct lite_reader;
 struct request;
 struct send_header;
 
-/* --- Mirror: without one, every question gives false and every position stays as it is ----- */
+/* --- Mirror: without one, no request or position is foreign, and none is translated -------- */
 
 /* Whether this broker group mirrors an Apache broker, and has not taken its place yet. */
 bool mirror_copies_apache(const struct broker *broker);

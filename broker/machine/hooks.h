@@ -1,6 +1,6 @@
-/* All that the trunk asks of the add-ons' replicated state (broker/features/README.md). The add-ons
- * define these functions. Each comment says what a broker group gets that does not use the add-on,
- * so a reader of the trunk need not look further. Loop thread only. */
+/* The hooks of the state machine: functions that the trunk declares and an add-on defines
+ * (broker/features/README.md). The comments say how they behave in a broker group that does not use
+ * the add-on, so a reader of the trunk need not look further. Loop thread only. */
 #ifndef BROKER_MACHINE_HOOKS_H
 #define BROKER_MACHINE_HOOKS_H
 
@@ -55,8 +55,8 @@ static inline bool standing_follows_log(struct mirror_standing standing)
     return standing.standby && mirror_phase_is_passive(standing.phase);
 }
 
-/* Returns STATUS_OK if apply accepts clients' writes, and otherwise STATUS_MIRRORING or
- * STATUS_FENCED. */
+/* Returns STATUS_OK if apply accepts clients' writes, as it always does without a mirror. Otherwise
+ * returns STATUS_MIRRORING or STATUS_FENCED. */
 enum status machine_gate(const struct machine *machine);
 /* Like machine_gate(), but for one type of operation, because a mirror or a fenced group still
  * accepts some types. */
@@ -78,7 +78,8 @@ struct backup_progress {
 };
 
 struct backup_progress machine_backup_progress(const struct machine *machine);
-/* Called before each operation is applied, so that the uploader knows when there is work. */
+/* Called before each operation is applied, so that the uploader knows when there is work. It does
+ * nothing without a backup. */
 void backup_note_operation(struct machine *machine, enum operation_type type);
 
 /* --- Tiering ------------------------------------------------------------------------------ */

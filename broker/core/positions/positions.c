@@ -340,9 +340,13 @@ static void propose_join(struct broker *broker, uint64_t key, const struct fork_
 }
 
 /* Java's lite consumer obeys OFFSET_MOVED, but its timer keeps repeating ("echoing") its last
- * commit until the application commits again. So the first commit from such a connection counts as
- * outdated. A note holds that commit's offset as its number, and these bits as its state. */
-enum { ECHO_KNOWN = 1, ECHO_MOVED = 2 };
+ * commit until the application commits again. So after a consumer was told to move, its first
+ * commit counts as outdated, and a `struct note` remembers that offset. These are the note's flags.
+ */
+enum {
+    ECHO_KNOWN = 1, /* The note holds the offset that the consumer keeps repeating. */
+    ECHO_MOVED = 2, /* The consumer has been sent OFFSET_MOVED. */
+};
 
 static uint64_t echo_key(const struct fork_watch *watch, const struct position *at)
 {
