@@ -256,15 +256,35 @@ static struct channel *pick(const struct inquiry *inquiry, uint32_t turn, uint64
     return chosen;
 }
 
+/* Sets the inquiry's sender, and records its topic, because the leader does not see sends that go
+ * through a follower. A client that sent there but is also connected to the leader is asked
+ * directly, so that connection inherits the rank. Otherwise its rollback would never count. */
+static void learn_senders(struct broker *broker, struct inquiry *inquiry,
+                          const struct channel *sender)
+{
+    struct half_senders *senders = &broker->txn->senders;
+    inquiry->sender = sender;
+    if (sender != NULL) {
+        half_senders_note(senders, sender, inquiry->group, inquiry->topic);
+    }
+    for (const struct membership *member = NULL;
+         (member = member_after(inquiry, member)) != NULL;) {
+        const struct channel *client = client_of(inquiry, member);
+        if (rank_of_channel(inquiry, member->channel) == RANK_SAME_TOPIC &&
+            rank_of_channel(inquiry, client) != RANK_SAME_TOPIC) {
+            half_senders_note(senders, client, inquiry->group, inquiry->topic);
+        }
+        if (member->channel == sender) {
+            inquiry->sender = client;
+        }
+    }
+}
+
 struct channel *respondents_pick(struct broker *broker, const struct transaction *transaction,
                                  const struct message *half)
 {
     struct inquiry inquiry = inquiry_of(broker, transaction, half->topic);
-    inquiry.sender = respondents_sender(broker, transaction, half);
-    // Record the sender's topic here too, because its sends may have gone through a follower.
-    if (inquiry.sender != NULL) {
-        half_senders_note(&broker->txn->senders, inquiry.sender, inquiry.group, inquiry.topic);
-    }
+    learn_senders(broker, &inquiry, respondents_sender(broker, transaction, half));
     poll_free(broker, poll_find(broker, transaction->position));
     uint64_t spread = (uint64_t)transaction->half_offset;
     // A check-back that can make a provisional rollback final goes to the best-ranked producers
@@ -284,7 +304,7 @@ struct channel *respondents_pick_next(struct broker *broker, const struct transa
     poll->state = POLL_ASKED;
     struct inquiry inquiry = inquiry_of(broker, transaction, half->topic);
     inquiry.poll = poll;
-    inquiry.sender = respondents_sender(broker, transaction, half);
+    learn_senders(broker, &inquiry, respondents_sender(broker, transaction, half));
     return pick(&inquiry, 0, (uint64_t)transaction->half_offset + transaction->attempts);
 }
 

@@ -404,6 +404,22 @@ static void a_client_keeps_its_rank_on_its_connections_to_followers(void **state
     assert_int_equal(find(&half)->state, TRANSACTION_PENDING);
 }
 
+/* As after a leader transfer: the send went to a replica that is a follower now. */
+static void a_client_that_sent_through_a_follower_keeps_its_rank_at_the_leader(void **state)
+{
+    (void)state;
+    const struct producer *sender = start_at(1, ROLLBACK);
+    const struct half half = open_in(sender, "T", "");
+    end(sender, &half, UNKNOWN, "false");
+    struct producer *direct = connect_to(0, ROLLBACK);
+    direct->client = sender->client;
+    beat(direct);
+    const struct producer *stranger = start(UNKNOWN);
+    run(2 * MINUTE_MS);
+    assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
+    assert_int_equal(stranger->checks, 0);
+}
+
 static void among_very_many_producers_nobody_is_passed_over(void **state)
 {
     (void)state;
@@ -524,6 +540,7 @@ int main(void)
         TEST(a_new_leader_gives_producers_time_to_find_it),
         TEST(that_wait_does_not_turn_a_rollback_into_an_expiry),
         TEST(a_client_keeps_its_rank_on_its_connections_to_followers),
+        TEST(a_client_that_sent_through_a_follower_keeps_its_rank_at_the_leader),
         TEST(among_very_many_producers_nobody_is_passed_over),
         TEST(a_slow_local_transaction_is_not_asked_about),
         TEST(a_silent_sender_is_asked_one_interval_later),
