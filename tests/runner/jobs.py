@@ -118,8 +118,10 @@ class Run:
     def execute(self, environment, stopping):
         """Returns the job's results. `stopping` is a threading.Event that ends it early."""
         job = self.job
-        # Jobs that only compute take what the servers of other jobs leave.
-        command = job.command if job.has_servers else ["nice", "-n", "10", *job.command]
+        # Jobs that only compute take what the others leave. Unit tests are not among them, because
+        # some have sockets and real timeouts, which a starved process would miss.
+        timed = job.has_servers or job.name.startswith("unit/")
+        command = job.command if timed else ["nice", "-n", "10", *job.command]
         self.log.parent.mkdir(parents=True, exist_ok=True)
         self.log.unlink(missing_ok=True)
         with self.log.open("ab") as sink, self.log.open(errors="replace") as file:

@@ -491,13 +491,17 @@ static void an_idle_connection_is_closed_and_a_busy_one_kept(void **state)
     RUN_UNTIL(&server, server.accepted == 1);
     struct buf frame = request_frame(1, slice_text("x"));
     uint64_t start = uv_hrtime();
-    while (uv_hrtime() - start < 150000000) {
+    uint64_t served_ms = 0;
+    // A stall of this process is idleness too, so the close may come early, but never too soon.
+    while (uv_hrtime() - start < 150000000 && server.closed == 0) {
+        uint64_t sent_ms = uv_now(&server.loop);
         raw_write(raw, buf_slice(&frame));
         uint32_t before = server.commands;
-        RUN_UNTIL(&server, server.commands > before);
+        RUN_UNTIL(&server, server.commands > before || server.closed == 1);
+        served_ms = server.commands > before ? sent_ms : served_ms;
     }
-    assert_int_equal(server.closed, 0);
     RUN_UNTIL(&server, server.closed == 1);
+    assert_true(uv_now(&server.loop) >= served_ms + server.idle_timeout_ms);
     assert_int_equal(server.why, STATUS_TIMED_OUT);
     buf_close(&frame);
     close(raw);
