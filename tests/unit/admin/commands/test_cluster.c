@@ -107,7 +107,7 @@ static void a_drain_waits_for_a_leader_that_is_another_one(void **state)
     assert_int_equal(run("node drain 1 --force --wait --within 1 -t 100 -n @"), CLI_FAILED);
     script.drained = false;
     script.quorum_stale = false;
-    assert_int_equal(run("node drain 1 --force --wait --within 60 -t 100 -n @"), CLI_OK);
+    assert_int_equal(run("node drain 1 --force --wait --client-refresh 0 -t 100 -n @"), CLI_OK);
 }
 
 /* After a leader's death nobody leads for a moment: nothing is lost by that. */
