@@ -6,10 +6,11 @@ import unittest
 from pathlib import Path
 
 from archives import DirectoryArchive
-from backups import QUICK, now_ms, send, wait_archived
+from backups import QUICK, now_ms, wait_archived
 from cluster import wait_for
 from consumers import Running, numbered
 from mirroring import offset_of
+from remoting import send_fields
 from secured import SecuredCluster
 from test_record_commands import wait_current
 from tier import long_only
@@ -18,13 +19,20 @@ OLD, LOST, NEW = numbered("old", 10), numbered("lost", 20), numbered("new", 60)
 WENT_BACK = "the group has gone back to an earlier state"
 
 
+def send(cluster, topic, *bodies):
+    """Leaders still move after a restart. The key keeps a retried send from being stored twice."""
+    with cluster.connect("broker-a") as broker:
+        for body in bodies:
+            broker.send(send_fields(topic, 0, {"UNIQ_KEY": body.decode()}), body)
+
+
 class Snapshots(unittest.TestCase):
     def lose_messages(self, nameserver_survives=False, **settings):
         """Both consumers have read OLD and LOST, and the cluster has only OLD again."""
         self.cluster = cluster = self.enterContext(SecuredCluster(settings=settings))
         cluster.wait_ready()
         wait_current(cluster)
-        cluster.create_topic("T", 1)
+        cluster.cli("topic", "create", "T", "-q", "1", "--attributes", "+unique.key.window=600")
         self.consumers = [Running(group, "T") for group in ("Early", "Late")]
         self.deliver(OLD)
         self.stop_all()
@@ -62,7 +70,7 @@ class Snapshots(unittest.TestCase):
     def deliver(self, texts):
         send(self.cluster, "T", *texts)
         for consumer in self.consumers:
-            self.assertEqual(self.read(consumer), texts)
+            self.assertEqual(b" ".join(self.read(consumer)), b" ".join(texts), consumer.got)
             with self.cluster.connect("broker-a") as broker:
                 wait_for("its offset", lambda c=consumer, b=broker:
                          offset_of(b, c.group, "T", 0) == c.position)
