@@ -13,5 +13,5 @@ if(NOT RAFT_FOUND)
           "raftmq needs libraft 0.22.1. ${problem}\n"
           "On Debian 12 or 13, run deploy/install-packages build. Elsewhere, install raftmq's "
           "tarball or .rpm, or build v0.22.1 of github.com/cowsql/raft and add its lib/pkgconfig "
-          "to PKG_CONFIG_PATH. See docs/platforms.md.")
+          "to PKG_CONFIG_PATH. See docs/reference/platforms.md.")
 endif()

@@ -1,4 +1,4 @@
-"""Makes docs/findings.md from the table that `raftmq doctor --list` prints, and the alert rules."""
+"""Makes docs/reference/findings.md from `raftmq doctor --list` and the alert rules."""
 
 import json
 import re

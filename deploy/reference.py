@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Generates docs/cli.md, docs/settings.md, man pages and completion from the programs' help."""
+"""Generates pages of docs/reference, man pages and completion from the programs' help."""
 
 import argparse
 import re
@@ -9,7 +9,8 @@ from pathlib import Path
 
 from findings_page import findings_page
 
-DOCS = Path(__file__).resolve().parent.parent / "docs"
+ROOT = Path(__file__).resolve().parent.parent
+DOCS = ROOT / "docs/reference"
 SERVERS = {
     "raftmq-broker": "run a node of a raftmq cluster",
     "raftmq-nameserver": "serve routes to RocketMQ clients",
@@ -120,7 +121,7 @@ def shared_files(help_: Help, share: Path) -> dict[Path, str]:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--bin", type=Path, default=DOCS.parent / "build/quick/bin",
+    parser.add_argument("--bin", type=Path, default=ROOT / "build/quick/bin",
                         help="directory of the programs")
     parser.add_argument("--check", action="store_true", help="fail if a page is out of date")
     parser.add_argument("--share", type=Path, help="write man pages and completion here instead")

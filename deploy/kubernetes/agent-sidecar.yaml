@@ -1,4 +1,5 @@
-# An application with the agent as a sidecar (docs/agent.md). It needs Kubernetes 1.29, which starts
+# An application with the agent as a sidecar (docs/reference/agent.md).
+# It needs Kubernetes 1.29, which starts
 # the agent before the application and stops it afterwards. kustomization.yaml leaves it out.
 apiVersion: apps/v1
 kind: Deployment

@@ -4,7 +4,7 @@
     tests/bench/compare.py                     the cells that the results file lacks
     tests/bench/compare.py --baseline FOLDER   also another raftmq-broker, right after this one
     tests/bench/compare.py -w pop -s apache1   these cells, also if they were measured
-    tests/bench/compare.py --docs              write the README's and docs/performance.md's tables
+    tests/bench/compare.py --docs              write the README's and performance.md's tables
 
 It needs an idle machine, Java, Maven, 16 GiB of memory and 50 GB of disk under TMPDIR. Evicting
 RocketMQ's backlog for the workload "cold" needs root."""

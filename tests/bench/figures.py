@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The figures of docs/performance.md that one command can take: three nodes of the release build,
+"""The figures of performance.md that one command can take: three nodes of the release build,
 the load and the nameserver on this machine, each figure on a new cluster.
 
     tests/bench/figures.py                  all, a quarter of an hour

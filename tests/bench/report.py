@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PERFORMANCE = "docs/performance.md"
+PERFORMANCE = "docs/reference/performance.md"
 
 
 def number(value: float) -> str:

@@ -59,7 +59,7 @@ def main():
     parser.add_argument("--nodes", type=int, nargs="+", default=[3, 6, 12])
     parser.add_argument("--rate", type=int, default=3000, help="sends of 1 KiB a second, in all")
     parser.add_argument("--seconds", type=int, default=30)
-    parser.add_argument("--publish", action="store_true", help="write docs/performance.md")
+    parser.add_argument("--publish", action="store_true", help="write performance.md")
     options = parser.parse_args()
     rows = collections.defaultdict(dict)
     for nodes in options.nodes:

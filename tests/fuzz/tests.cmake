@@ -1,5 +1,6 @@
 # Fuzz targets: one program each. Ordinarily they replay the kept corpus (tests/fuzz/corpus/<name>)
-# as tests; the preset "fuzz" (clang) makes libFuzzer's programs of them, see docs/testing.md.
+# as tests; the preset "fuzz" (clang) makes libFuzzer's programs of them.
+# See docs/internals/testing.md.
 set(FUZZ ${CMAKE_SOURCE_DIR}/tests/fuzz)
 option(RAFTMQ_FUZZ "Build the fuzz targets with libFuzzer (clang)" OFF)
 add_custom_target(fuzz)

@@ -42,7 +42,8 @@ class TwoSites(unittest.TestCase):
         self.first, self.second = self.enterContext(first), self.enterContext(second)
         first.wait_ready()
         second.wait_ready()
-        self.manual = Manual("standby.md", second, first.namesrv, first.credentials("admin"))
+        self.manual = Manual("reference/standby.md", second, first.namesrv,
+                             first.credentials("admin"))
 
     def rows(self):
         return {row["broker"]: row for row in self.manual.rows("status")}

@@ -1,4 +1,4 @@
-"""The first administrator's secret changes as docs/security.md says."""
+"""The first administrator's secret changes as docs/reference/security.md says."""
 
 import os
 import socket

@@ -35,7 +35,7 @@ class Keys(BackupTest):
         cluster = self.start()
         self.send_archived(b"old")
         old, new = self.archive.key_file.read_text(), secrets.token_hex(32) + "\n"
-        rekey = Page("archive.md").words("backup rekey", {
+        rekey = Page("reference/archive.md").words("backup rekey", {
             CONFIG: config(cluster), "CLUSTER": archive_of(cluster, "broker-a")["clusterId"]})
         self.archive.key_file.write_text(new + old)
         self.assertIn("encrypts with another key", cluster.cli(*rekey, expect=1))

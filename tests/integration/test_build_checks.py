@@ -26,7 +26,7 @@ class BuildChecks(unittest.TestCase):
         done = subprocess.run(command, env=self.environment, capture_output=True, text=True,
                               check=False)
         self.assertEqual(done.returncode, 1, done.stderr)
-        self.assertIn("docs/platforms.md", done.stderr)
+        self.assertIn("docs/reference/platforms.md", done.stderr)
         return " ".join(done.stderr.split())
 
     def test_cmake_rejects_libraft_0_22_0(self):

@@ -1,6 +1,6 @@
 """The packages on other hosts: without glibc, with an old one, on Debian 13, and emulated.
 
-docs/platforms.md lists what these tests run.
+docs/reference/platforms.md lists what these tests run.
 """
 
 import collections
@@ -246,7 +246,7 @@ class OldGlibc(Platform):
         library = self.root.at("/opt/raftmq/lib/libraftmq.so")
         needed = re.findall(r"=> (\S+/lib/raftmq/\S+)", run("ldd", library))
         self.assertIn(f"`libraftmq.so` needs glibc 2.{glibc_needed(library, *needed)}",
-                      (ROOT / "docs/platforms.md").read_text())
+                      (ROOT / "docs/reference/platforms.md").read_text())
 
     def test_the_launcher_is_transparent(self):
         self.root.at("/raftmq").symlink_to("/opt/raftmq/bin/raftmq")

@@ -1,5 +1,5 @@
 """Header fields of Apache RocketMQ 5.5.1 that its usual clients leave out. Each takes effect or is
-rejected; docs/protocol.md lists both those and the few that change nothing."""
+rejected; docs/reference/protocol.md lists both those and the few that change nothing."""
 
 import json
 import unittest

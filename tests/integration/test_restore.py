@@ -1,4 +1,4 @@
-"""The restore of one group in docs/recovery.md, beside groups that are healthy."""
+"""The restore of one group in docs/reference/recovery.md, beside groups that are healthy."""
 
 import re
 import shutil
@@ -16,7 +16,7 @@ RESTORED, HEALTHY = "broker-a", "broker-b"
 
 
 def page_commands():
-    section = (ROOT / "docs/recovery.md").read_text().split("## Back up and restore")[1]
+    section = (ROOT / "docs/reference/recovery.md").read_text().split("## Back up and restore")[1]
     return re.findall(r"`raftmq (.+?)`", section)
 
 

@@ -1,4 +1,4 @@
-"""Every CLI command works with exactly the right that docs/security.md names for it."""
+"""Every CLI command works with exactly the right that docs/reference/security.md names for it."""
 
 import re
 import subprocess
@@ -108,7 +108,8 @@ REPORTS = {"doctor", "cluster status", "cluster restart", "backup status"}
 
 def documented():
     """The needs of each command, by the table."""
-    section = (ROOT / "docs/security.md").read_text().split("## Rights")[1].split("\n## ")[0]
+    page = (ROOT / "docs/reference/security.md").read_text()
+    section = page.split("## Rights")[1].split("\n## ")[0]
     rows = [line.split("|")[2:4] for line in section.splitlines() if line.startswith("| ")][2:]
     return {command: needs.strip()
             for needs, commands in rows for command in re.findall("`(.+?)`", commands)}

@@ -1,4 +1,4 @@
-"""A secured cluster grows and shrinks under load, by the commands of docs/scaling.md alone."""
+"""A secured cluster grows and shrinks under load, by the manual's commands alone."""
 
 import collections
 import json

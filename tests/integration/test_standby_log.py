@@ -308,7 +308,8 @@ class Faults(Following):
         self.open_sites(site(nodes=1, groups=1), site(nodes=1, groups=1))
         third = self.enterContext(site(nodes=1, groups=1))
         third.wait_ready()
-        late = Manual("standby.md", third, self.first.namesrv, self.first.credentials("admin"))
+        late = Manual("reference/standby.md", third, self.first.namesrv,
+                      self.first.credentials("admin"))
         self.first.create_topic("T", 1)
         for manual in late, self.manual:
             manual.run("start --standby")
@@ -330,7 +331,8 @@ class Faults(Following):
         self.open_sites(site(nodes=1, groups=3), site(nodes=1, groups=3))
         third = self.enterContext(site(nodes=1, groups=3))
         third.wait_ready()
-        other = Manual("standby.md", third, self.first.namesrv, self.first.credentials("admin"))
+        other = Manual("reference/standby.md", third, self.first.namesrv,
+                       self.first.credentials("admin"))
         self.first.create_topic("T", 1)
         kinds = {A: ("--standby", "--standby"), B: ("", ""), C: ("--standby", "")}
         for group, options in kinds.items():
@@ -379,7 +381,7 @@ class Faults(Following):
         self.wait_level(A)
         wipe(first)
         self.manual.run("promote --yes --force")
-        back = Manual("standby.md", first, second.namesrv, second.credentials("admin"))
+        back = Manual("reference/standby.md", first, second.namesrv, second.credentials("admin"))
         back.run("start --standby")
         back.run("cutover --yes")
         old = Engine(second, A)

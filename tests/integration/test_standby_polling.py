@@ -93,7 +93,8 @@ class Polling(TwoSites):
         self.open_sites(site_of_0_3(3), site(nodes=1, groups=3))
         first, third = self.first, self.enterContext(site(nodes=1, groups=3))
         third.wait_ready()
-        both = self.manual, Manual("standby.md", third, first.namesrv, first.credentials("admin"))
+        both = self.manual, Manual("reference/standby.md", third, first.namesrv,
+                                   first.credentials("admin"))
         first.create_topic("T", 1)
         for manual in both:
             manual.run("start")

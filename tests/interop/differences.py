@@ -1,4 +1,4 @@
-"""The intended differences from Apache RocketMQ 5.3.3: a table of docs/compatibility.md."""
+"""The intended differences from Apache RocketMQ 5.3.3, for docs/reference/compatibility.md."""
 
 import collections
 

@@ -1,4 +1,4 @@
-"""What clients can do, as rows of a table in docs/compatibility.md: tests say which of them they
+"""What clients can do, as rows of a table in compatibility.md: tests say which of them they
 show. With COMPATIBILITY naming a file, what held is noted there for compatibility.py."""
 
 import functools

@@ -1,4 +1,4 @@
-"""The gRPC section of docs/compatibility.md."""
+"""The gRPC section of docs/reference/compatibility.md."""
 
 from grpc_cluster import SDKS
 

@@ -1,5 +1,5 @@
 """The intended differences from the proxy of Apache RocketMQ 5.5.0: a table of
-docs/compatibility.md."""
+docs/reference/compatibility.md."""
 
 import collections
 

@@ -8,7 +8,7 @@ import unittest
 
 from agent import Agent, AgentError
 
-# Profile: name in docs/compatibility.md, main class, whether its API has transactions.
+# Profile: name in docs/reference/compatibility.md, main class, whether its API has transactions.
 LIBRARIES = {
     "go": ("rocketmq-client-go 2.1.2", None, True),
     "java44": ("rocketmq-client 4.4.0", "Java44", True),

@@ -1,4 +1,4 @@
-"""The comparison with docs/compatibility.md hides no failure and no missing test."""
+"""The comparison with docs/reference/compatibility.md hides no failure and no missing test."""
 
 import unittest
 

@@ -1,4 +1,4 @@
-"""The program of docs/first-transaction.md."""
+"""The program of docs/reference/first-transaction.md."""
 
 import json
 import os

@@ -143,7 +143,7 @@ class Java533(JavaClient, JavaRecalls, unittest.TestCase):
         self.kill_nodes_under_load(KILLS, threads=1)
 
     def test_kill_9_of_one_node_under_load_of_many_threads(self):
-        """Nor with many, if the client may try again in time; see docs/limits.md."""
+        """Nor with many, if the client may try again in time; see docs/reference/limits.md."""
         self.kill_nodes_under_load(-(-KILLS // 4), threads=16, try_ms=TRY_MS)
 
     def kill_nodes_under_load(self, rounds, threads, try_ms=None):
@@ -238,7 +238,7 @@ class Java533(JavaClient, JavaRecalls, unittest.TestCase):
         return int(sent)
 
     def forgotten_by_the_client(self, cluster):
-        """Counts calls that the client itself forgets; docs/limits.md.
+        """Counts calls that the client itself forgets; docs/reference/limits.md.
 
         It fails the calls on a connection that was reset, so that they are retried, unless another
         thread has begun to reconnect in the moment between: those it lets run into their timeout.

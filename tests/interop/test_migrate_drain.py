@@ -1,4 +1,4 @@
-"""The commands of docs/migrate-drain.md, there and back, under running stock Java clients.
+"""The commands of docs/reference/migrate-drain.md, there and back, under running Java clients.
 
 The short form shortens the clients' route polls, and with them the time that a side must stand
 still. The long tier leaves both at their defaults.
@@ -34,7 +34,7 @@ SET_MODE = 401
 
 
 def page_commands():
-    page = (ROOT / "docs/migrate-drain.md").read_text()
+    page = (ROOT / "docs/reference/migrate-drain.md").read_text()
     return collections.deque(re.findall(r"^raftmq (migrate .*)$", page, re.MULTILINE))
 
 

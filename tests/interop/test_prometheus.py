@@ -126,7 +126,7 @@ class Prometheus(unittest.TestCase):
             wait_for(query, lambda q=query: has_data(q), 60)
 
     def test_promtool_accepts_the_metrics_and_the_manual_lists_them(self):
-        documented = set(re.findall(METRIC, (ROOT / "docs" / "monitoring.md").read_text()))
+        documented = set(re.findall(METRIC, (ROOT / "docs/reference/monitoring.md").read_text()))
         served = set()
         for node in self.cluster.http_ports:
             text = self.cluster.http(node, "/metrics").text
@@ -142,6 +142,7 @@ class Prometheus(unittest.TestCase):
         self.assertEqual(re.findall(r"- alert: (\w+)", rules),
                          re.findall(r"- alertname: (\w+)", tests))
         self.assertCountEqual(re.findall(r"- alert: (\w+)", rules),
-                              re.findall(r"`(Raftmq\w+)`", (ROOT / "docs/alerts.md").read_text()))
+                              re.findall(r"`(Raftmq\w+)`",
+                                         (ROOT / "docs/reference/alerts.md").read_text()))
         for name in set(re.findall(METRIC, rules)):
             wait_for(name, lambda n=name: self.query(n), 60)

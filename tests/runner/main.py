@@ -13,7 +13,7 @@
   tests/run -n 10 faults          ten times, to look for flakes
 
 The last line is "N passed, N failed". A test that lacks a tool, a download or root is skipped with
-the reason; with CI=true it fails. docs/testing.md has more.
+the reason; with CI=true it fails. docs/internals/testing.md has more.
 """
 
 import argparse
@@ -88,7 +88,7 @@ def run_stage(pool, catalog, names, environment):
     if catalog.whole and "interop" in names:
         if any(result.outcome in (Outcome.FAILED, Outcome.SKIPPED)
                and result.name.startswith("interop/") for result in pool.tally.results[before:]):
-            pool.on_result(Result("interop", Outcome.SKIPPED, "docs/compatibility.md was not "
+            pool.on_result(Result("interop", Outcome.SKIPPED, "compatibility.md was not "
                                   "compared, because an interop test failed or was skipped"))
         else:
             pool.run([catalog.compatibility(by_name["interop"])], environment)

@@ -144,13 +144,13 @@ class Parts:
 
     @staticmethod
     def compatibility(interop_jobs):
-        """Compares docs/compatibility.md with what these jobs have just shown."""
+        """Compares docs/reference/compatibility.md with what these jobs have just shown."""
         with NOTED.open("w") as all_noted:
             for job in interop_jobs:
                 with open(job.environment["COMPATIBILITY"]) as noted:
                     shutil.copyfileobj(noted, all_noted)
         return Job("interop", [TESTS / "interop/compatibility.py", NOTED, "--check",
-                               ROOT / "docs/compatibility.md"], is_recorded=False)
+                               ROOT / "docs/reference/compatibility.md"], is_recorded=False)
 
     def races(self):
         self.workshop.install("build", "test")

@@ -1,4 +1,4 @@
-"""What each tier runs. docs/testing.md explains the choice."""
+"""What each tier runs. docs/internals/testing.md explains the choice."""
 
 import enum
 

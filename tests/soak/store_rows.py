@@ -1,4 +1,4 @@
-"""Measures the rows of a running replica's store that are still filling (docs/storage.md)."""
+"""Measures a running replica's store rows that are still filling (docs/internals/storage.md)."""
 
 import ctypes
 import ctypes.util

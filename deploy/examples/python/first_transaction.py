@@ -1,4 +1,4 @@
-"""Sends a transactional message over gRPC and receives it. See docs/grpc.md."""
+"""Sends a transactional message over gRPC and receives it. See docs/reference/grpc.md."""
 
 import os
 import sys

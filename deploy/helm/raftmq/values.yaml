@@ -1,4 +1,4 @@
-# docs/helm.md is the manual. values.schema.json rejects any other key.
+# docs/reference/helm.md is the manual. values.schema.json rejects any other key.
 
 global:
   imageRegistry: ""  # Replaces the registry of image.repository and proxy.image.
@@ -18,7 +18,7 @@ replicas: 3
 replicationFactor: 3
 # Append a name to add a group. The order gives the ports, so a retired group stays listed.
 brokerGroups: [broker-a, broker-b, broker-c]
-# Further keys of docs/settings.md, such as `fileReservedTime: 7d`.
+# Further keys of docs/reference/settings.md, such as `fileReservedTime: 7d`.
 settings: {}
 # The route polling interval of your clients. Drains and moves wait that long for them.
 clientRefreshSeconds: 30
