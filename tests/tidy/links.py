@@ -2,6 +2,8 @@
 """Checks that relative links in Markdown lead to a file, and their anchors to a heading.
 
     tests/tidy/links.py [FILE...]    these pages, or all
+
+Without arguments, it also checks that the pages which programs and sample files name exist.
 """
 
 import collections
@@ -16,6 +18,13 @@ import worktree
 FENCE = re.compile(r"^ *(```|~~~).*?^ *\1", re.M | re.S)
 LINK = re.compile(r'\]\(<?([^)\s>]+)>?(?:\s+"[^"]*")?\)|^ {0,3}\[[^\]^]+\]:\s+(\S+)'
                   r'|\b(?:href|src)="([^"]+)"')
+NAMED_PAGE = re.compile(r"\bdocs/[\w/-]+\.md\b")
+# Released programs and sample files name docs/NAME.md, so each stays as a pointer to its new place.
+RELEASED_PAGES = """
+    agent cli console containers deploy grpc guarantees helm limits monitoring older-levels
+    performance platforms properties protocol recovery retention scaling security settings
+    storage upgrade
+""".split()
 
 
 def prose(page):
@@ -51,10 +60,23 @@ def broken_links(page):
                 yield number, link, "no such heading"
 
 
+def missing_pages(root, sources):
+    """The pages that a release or one of these files names, and that are not below the root."""
+    named = {f"docs/{name}.md" for name in RELEASED_PAGES}
+    for source in sources:
+        named.update(NAMED_PAGE.findall(source.read_text(encoding="utf-8", errors="replace")))
+    return sorted(name for name in named if not (root / name).is_file())
+
+
 def main(arguments):
     pages = [page for page in map(Path, arguments or worktree.files()) if page.suffix == ".md"]
     broken = [f"{page}:{number}: {link}: {reason}"
               for page in pages for number, link, reason in broken_links(page)]
+    if not arguments:
+        sources = [path for path in worktree.files()
+                   if path.suffix in (".c", ".h") or path.is_relative_to(worktree.ROOT / "deploy")]
+        broken += [f"{name}: no such file, but a program or a sample file names it"
+                   for name in missing_pages(worktree.ROOT, sources)]
     print(*broken, f"{len(pages)} pages, {len(broken)} broken links", sep="\n")
     return 1 if broken else 0
 

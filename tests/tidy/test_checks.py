@@ -91,3 +91,12 @@ class Checks(unittest.TestCase):
                           "[x](c.md) [`x`](b.md#code) [x](#bottom)\n")
         self.assertEqual([link for _, link, _ in links.broken_links(page)],
                          ["c.md", "b.md#code", "#bottom"])
+
+    def test_pages_that_programs_name_must_exist(self):
+        source = self.write("a.c", 'puts("see docs/here.md or docs/guide/gone.md");')
+        (source.parent / "docs").mkdir()
+        self.write("docs/here.md", "# Here\n")
+        missing = links.missing_pages(source.parent, [source])
+        self.assertIn("docs/guide/gone.md", missing)
+        self.assertIn("docs/recovery.md", missing)
+        self.assertNotIn("docs/here.md", missing)
