@@ -12,8 +12,8 @@
  * Beyond these limits a rollback does not count, so the transaction is checked again. */
 enum { POLLS_MAX = 8192, DENIERS_MAX = 64 };
 
-/* A producer's time of joining matters only if transactionRollbackGrace is at least this long. The
- * value is just below that setting's default. */
+/* The rollback of a producer that has sent nothing is doubted only if transactionRollbackGrace is
+ * at least this long. The value is just below that setting's default. */
 enum { CAUTIOUS_GRACE_MS = 60000 };
 
 enum poll_state {
@@ -256,6 +256,19 @@ static struct channel *pick(const struct inquiry *inquiry, uint32_t turn, uint64
     return chosen;
 }
 
+/* Gives a client's connection to the leader the time at which it joined through a follower, if that
+ * was earlier. After a leader transfer the direct connection is new, but the client is not. */
+static void backdate(const struct channel *client, const struct membership *member)
+{
+    LIST_FOREACH(at, &client->memberships)
+    {
+        struct membership *direct = CONTAINER_OF(at, struct membership, in_channel);
+        if (direct->group == member->group && member->joined_ms < direct->joined_ms) {
+            direct->joined_ms = member->joined_ms;
+        }
+    }
+}
+
 /* Sets the inquiry's sender, and records its topic, because the leader does not see sends that go
  * through a follower. A client that sent there but is also connected to the leader is asked
  * directly, so that connection inherits the rank. Otherwise its rollback would never count. */
@@ -274,6 +287,7 @@ static void learn_senders(struct broker *broker, struct inquiry *inquiry,
             rank_of_channel(inquiry, client) != RANK_SAME_TOPIC) {
             half_senders_note(senders, client, inquiry->group, inquiry->topic);
         }
+        backdate(client, member);
         if (member->channel == sender) {
             inquiry->sender = client;
         }
@@ -347,12 +361,19 @@ static uint64_t grace_ms_of(const struct broker *broker)
                : live_transaction_rollback_grace_ms(&broker->live);
 }
 
+/* Whether a producer that has sent nothing may be taken for another service. With a short
+ * transactionRollbackGrace it is not, because the operator then wants quick rollbacks, even from an
+ * instance that only checks. */
+static bool is_cautious(const struct inquiry *inquiry)
+{
+    return inquiry->topic.size > 0 && grace_ms_of(inquiry->broker) >= CAUTIOUS_GRACE_MS;
+}
+
 /* Whether a producer joined before the half message was stored, and so cannot be its restarted
  * sender. It may be another service whose sends all go to other broker groups.
  *
  * The test does not apply to an earlier leader's half message, which the producer may have sent
- * itself. Nor does it apply with a short transactionRollbackGrace, because the operator then wants
- * quick rollbacks, even from an instance that only checks. */
+ * itself. */
 static bool is_bystander(const struct inquiry *inquiry, const struct membership *member,
                          const struct transaction *transaction)
 {
@@ -368,9 +389,15 @@ static bool is_bystander(const struct inquiry *inquiry, const struct membership 
         }
     }
     uint64_t member_for_ms = clock_monotonic_ms(broker->ports->clock) - joined_ms;
-    return inquiry->topic.size > 0 && grace_ms_of(broker) >= CAUTIOUS_GRACE_MS &&
+    return is_cautious(inquiry) &&
            transaction->stored_ms >= broker->txn->respondents.led_since_ms &&
            transaction->stored_ms + member_for_ms > broker_now_ms(broker);
+}
+
+/* A producer group has a schedule for each topic of its open and recently decided transactions. */
+static bool has_other_topics(const struct transaction *transaction)
+{
+    return transaction->group->schedules.count > 1;
 }
 
 /* Counts the producers that may decide the transaction. `speaker` is the one that says "rollback"
@@ -404,6 +431,12 @@ static struct census take_census(const struct inquiry *inquiry,
     }
     census.newcomers +=
         speaker != NULL && !speaker_is_member && census.speaker_rank == RANK_UNKNOWN;
+    // If the log shows that this producer group also sends to other topics, and no connected
+    // producer is known to do so, then a producer that has sent nothing may be that other service.
+    if (is_cautious(inquiry) && has_other_topics(transaction) &&
+        census.ranks[RANK_OTHER_TOPICS] == 0) {
+        census.newcomers = 0;
+    }
     return census;
 }
 

@@ -282,6 +282,39 @@ static void a_bystander_that_has_sent_nothing_cannot_roll_back(void **state)
     assert_int_equal(find(&failed)->state, TRANSACTION_ROLLED_BACK);
 }
 
+/* As after a leader transfer, when its next route refresh names the new leader. */
+static void a_bystander_stays_one_when_it_connects_to_the_leader(void **state)
+{
+    (void)state;
+    struct producer *orders = start_at(1, ROLLBACK);
+    run(5000);
+    const struct half paid = orphan();
+    run(1000);
+    struct producer *direct = connect_to(0, ROLLBACK);
+    direct->client = orders->client;
+    beat(direct);
+    run(MINUTE_MS);
+    die(orders);
+    run(4 * MINUTE_MS);
+    assert_int_equal(find(&paid)->state, TRANSACTION_PENDING);
+    assert_int_equal(find(&paid)->notes.provisional_ms, 0);
+}
+
+static void a_new_leader_knows_from_the_log_that_an_idle_producer_may_be_a_stranger(void **state)
+{
+    (void)state;
+    start_sender_of("O", ROLLBACK);
+    const struct half paid = orphan();
+    fail_over();
+    const struct producer *orders = start(ROLLBACK);
+    run(5 * MINUTE_MS);
+    assert_true(orders->checks > 2);
+    assert_int_equal(find(&paid)->state, TRANSACTION_PENDING);
+    start(COMMIT);
+    run(31000);
+    assert_true(is_committed(&paid));
+}
+
 static void with_a_short_grace_an_instance_that_only_checks_rolls_back(void **state)
 {
     (void)state;
@@ -531,6 +564,8 @@ int main(void)
         TEST(a_producer_that_restarts_late_still_commits),
         TEST(what_only_producers_of_other_topics_deny_is_left_to_an_operator),
         TEST(a_bystander_that_has_sent_nothing_cannot_roll_back),
+        TEST(a_bystander_stays_one_when_it_connects_to_the_leader),
+        TEST(a_new_leader_knows_from_the_log_that_an_idle_producer_may_be_a_stranger),
         TEST(with_a_short_grace_an_instance_that_only_checks_rolls_back),
         TEST(the_deletion_of_its_topic_lets_no_single_rollback_count),
         TEST(a_producer_of_other_topics_may_commit),
