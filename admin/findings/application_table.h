@@ -122,7 +122,8 @@
     X(PRODUCER_GROUP_SHARED, "producer-group-shared", WARNING, "application",                      \
       "producers of group {producerGroup} send transactions to different topics[ ({topics})], "    \
       "so one service may be asked about another's[; clients: {clients}]",                         \
-      "Give each service its own producer group.")                                                 \
+      "Give each service its own producer group. If they are one service, its rollback counts "    \
+      "only on topics that it has sent to since it connected; see `raftmq txn list`.")             \
     X(PRODUCERS_OFFLINE, "producers-offline", WARNING, "application",                              \
       "no producer of group {producerGroup} is connected to {brokers} to decide its "              \
       "transactions on {topics}; pending: {count}",                                                \
@@ -131,8 +132,8 @@
     X(TRANSACTIONS_UNDECIDED, "transactions-undecided", WARNING, "application",                    \
       "repeated checks have not decided transactions of producer group {producerGroup} on "        \
       "{topics}; pending: {count}[; clients: {clients}]",                                          \
-      "Make the checker return commit or rollback before they expire. `raftmq txn list` gives "    \
-      "the reason for each.")                                                                      \
+      "`raftmq txn list` gives the reason for each. Every producer of the group needs a checker "  \
+      "that returns commit or rollback before they expire.")                                       \
     X(TRANSACTIONS_EXPIRED, "transactions-expired", WARNING, "application",                        \
       "the broker has stopped checking transactions of producer group {producerGroup}; "           \
       "expired: {count}[; clients: {clients}]",                                                    \

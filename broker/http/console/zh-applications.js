@@ -85,13 +85,13 @@ export const APPLICATION_FINDINGS = {
     "运行 `raftmq acl grant USER Pub Topic:{topic}`。"],
   "producer-group-shared": [
     "生产者组 {producerGroup} 的生产者向不同的主题[（{topics}）]发送事务，一个服务可能被回查另一个服务的事务[；客户端：{clients}]",
-    "为每个服务使用单独的生产者组。"],
+    "为每个服务使用单独的生产者组。如果它们是同一个服务，其回滚只对连接以来发送过的主题有效；`raftmq txn list` 列出等待中的事务。"],
   "producers-offline": [
     "生产者组 {producerGroup} 有 {count} 个事务未决，{brokers} 没有可回查 {topics} 事务的生产者",
     "启动该组中向此主题发送消息的生产者，或用 `raftmq txn commit` 或 `raftmq txn rollback` 处理。"],
   "transactions-undecided": [
     "多次回查仍未决定生产者组 {producerGroup} 在 {topics} 上的事务；{count} 个事务未决[；客户端：{clients}]",
-    "在事务过期之前，让回查逻辑返回提交或回滚。`raftmq txn list` 给出每个事务的原因。"],
+    "`raftmq txn list` 给出每个事务的原因。组内每个生产者都需要回查逻辑，并在事务过期之前返回提交或回滚。"],
   "transactions-expired": [
     "生产者组 {producerGroup} 有 {count} 个事务已过期，Broker 已停止回查[；客户端：{clients}]",
     "用 `raftmq txn list --state expired` 列出它们，并逐一提交或回滚。"],
