@@ -65,6 +65,8 @@ struct broker_ports {
     /* Of this replica; 0 while it is closed. */
     uint64_t (*commit_index)(void *context);
     uint64_t (*applied_index)(void *context);
+    /* The log position at which an applied entry ends; 0 if the log lacks it. May be NULL. */
+    uint64_t (*entry_end)(void *context, uint64_t index);
     /* As replica_host_read_now() and replica_host_read(). */
     enum status (*read_now)(void *context, uint64_t position, size_t size, uint8_t *to);
     void (*read)(void *context, struct position_read *read);

@@ -4,6 +4,7 @@
 #include "broker/host/group_internal.h"
 #include "broker/host/monitor/group_describe.h"
 #include "common/remoting/extension.h"
+#include "raft-glue/replica_export.h"
 
 #include <stdlib.h>
 
@@ -55,6 +56,15 @@ static uint64_t port_applied_index(void *context)
 {
     const struct group_host *host = context;
     return host->replica == NULL ? 0 : replica_host_applied_index(host->replica);
+}
+
+static uint64_t port_entry_end(void *context, uint64_t index)
+{
+    const struct group_host *host = context;
+    struct replica_span span;
+    bool found = index > 0 && index <= port_applied_index(context) &&
+                 replica_host_span(host->replica, index, index, SEGMENT_SIZE, &span);
+    return found ? span.position + span.size : 0;
 }
 
 static enum status port_read_now(void *context, uint64_t position, size_t size, uint8_t *to)
@@ -293,6 +303,7 @@ void group_ports_init(struct group_host *host)
         .has_room = port_has_room,
         .quorum_fresh = port_quorum_fresh,
         .commit_index = port_commit_index,
+        .entry_end = port_entry_end,
         .applied_index = port_applied_index,
         .read_now = port_read_now,
         .read = port_read,

@@ -14,11 +14,12 @@
 // clang-format off
 #define EXTENSION_TABLE(SERVED, OTHER)                                                             \
     SERVED(STATUS, 7100, HERE, ACL_GET, CLUSTER, NOTHING, REQ_IN_RECORD, process_status,           \
-        "`hash` or `applications`",                                                                \
+        "`hash`, `applications` or `entry`",                                                       \
         "Returns the replica's `status` object of `raftmq cluster status -o json`. With "          \
         "`hash=true` it reads the whole state and adds `stateHash`, which is zero if the store"    \
         " cannot be read. With `applications=true` it returns only `observations` of "             \
-        "applications' mistakes")                                                                  \
+        "applications' mistakes. With the index of an `entry`, the fields `entryEnd` and "         \
+        "`appliedEnd` give the positions at which it and the last applied entry end, or 0")        \
     SERVED(TRANSFER, 7101, LEADER, ACL_UPDATE, CLUSTER, NOTHING, REQ_IN_RECORD, process_transfer,  \
         "`target` (0: the best)",                                                                  \
         "Responds once the target leads. It records no pin")                                       \

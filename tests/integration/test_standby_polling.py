@@ -1,10 +1,12 @@
 """A mirror that polls a raftmq source, where the two sites meet other features."""
 
 import json
+import shutil
 import signal
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import released
 from backups import send
@@ -62,6 +64,35 @@ class Polling(TwoSites):
         self.open_sites(site(nodes=1, groups=1), site(nodes=1, groups=1))
         self.first.create_topic("Pending", 1)
         self.lose_the_disks()
+
+    def test_a_source_that_goes_back_to_a_snapshot_and_outgrows_its_old_log(self):
+        self.open_sites(site(nodes=1, groups=1), site(nodes=1, groups=1))
+        first = self.first
+        data = Path(first.directory, "node-1")
+        for topic in "Pending", "Other":
+            first.create_topic(topic, 1)
+        first.stop(1)
+        shutil.copytree(data, f"{data}.snapshot")
+        first.start(1)
+        with first.connect(A) as old:
+            send_half(old, "Pending", "open", b"open")
+            send_timer(old, "Pending", "timer", HOUR_MS)
+        first.wait_ready()
+        self.manual.run("start")
+        self.wait_row(A, "what waits", lambda row: (row["halves"], row["delays"]) == (1, 1))
+        self.second.stop(1)
+        lost = first.status(1, A)
+        first.kill(1)
+        shutil.rmtree(data)
+        shutil.move(f"{data}.snapshot", data)
+        first.restart_nameserver(0)
+        first.start(1)
+        send(first, "Other", *[b"new"] * lost["appliedIndex"])
+        self.second.start(1)
+        self.second.wait_ready()
+        row = self.wait_row(A, "the alarm", lambda row: "begun anew" in str(row["problems"]) or
+                            row["halves"] == 0)
+        self.assertEqual((row["halves"], row["delays"]), (1, 1))
 
     @long_only
     def test_a_cut_over_from_release_0_3_whose_fence_has_no_owner(self):

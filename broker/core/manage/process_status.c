@@ -66,6 +66,22 @@ static void on_hashed(struct broker *broker, struct store_job *job, enum status 
     free(hashing);
 }
 
+/* Tells where the requested entry and the last applied one end. All replicas agree on that for
+ * ever, so a mirror that sees it change knows that the log was replaced. */
+static enum status add_entry_ends(const struct broker *broker, struct request *request)
+{
+    const struct broker_ports *ports = broker->ports;
+    int64_t index = -1;
+    enum status status = command_i64(request->command, "entry", false, &index);
+    if (status == STATUS_OK && index >= 0 && ports->entry_end != NULL) {
+        uint64_t applied = ports->applied_index(ports->context);
+        request_add_i64(request, "entryEnd",
+                        (int64_t)ports->entry_end(ports->context, (uint64_t)index));
+        request_add_i64(request, "appliedEnd", (int64_t)ports->entry_end(ports->context, applied));
+    }
+    return status;
+}
+
 enum status process_status(struct broker *broker, struct request *request)
 {
     bool hash = false;
@@ -75,10 +91,15 @@ enum status process_status(struct broker *broker, struct request *request)
         observe_report(broker, &request->body);
         return STATUS_OK;
     }
-    status = status == STATUS_OK ? command_bool(request->command, "hash", &hash) : status;
-    if (status != STATUS_OK || !hash) {
-        broker->ports->describe(broker->ports->context, &request->body);
+    if (status == STATUS_OK) {
+        status = command_bool(request->command, "hash", &hash);
+    }
+    if (status != STATUS_OK) {
         return status;
+    }
+    if (!hash) {
+        broker->ports->describe(broker->ports->context, &request->body);
+        return add_entry_ends(broker, request);
     }
     if (broker->reads->store_reads.hashes == HASHES_MAX) {
         return request_fail(request, STATUS_OVERLOADED, "the state is being hashed already");

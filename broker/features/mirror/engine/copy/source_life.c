@@ -43,8 +43,18 @@ static void raise_alarm(struct context *context)
     notes_changed(context);
 }
 
-/* Returns false, and raises the alarm, if the source's lineage has changed or its term or applied
- * index has fallen. A failover cannot cause that, because a leader has applied all that was
+/* Whether the last entry that the engine has seen ends at another position now. The source has then
+ * gone back and written a new log beyond that index. It reports no end if it has trimmed the entry,
+ * or runs an earlier release. */
+static bool is_rewritten(const struct source_life *life)
+{
+    int64_t end = 0;
+    return life->end != 0 && call_number(&life->call, "entryEnd", &end) && end != 0 &&
+           end != life->end;
+}
+
+/* Returns false, and raises the alarm, if the source's lineage or log has changed, or its term or
+ * applied index has fallen. A failover cannot cause that, because a leader has applied all that was
  * committed before its term. */
 static bool is_same(struct source_life *life, struct context *context, const json_t *status)
 {
@@ -54,20 +64,23 @@ static bool is_same(struct source_life *life, struct context *context, const jso
     int64_t index = json_get_i64(status, "appliedIndex", 0);
     int64_t term = json_get_i64(status, "term", 0);
     if ((is_lineage(noted) && !slice_equals(noted, lineage)) || index < life->index ||
-        index < json_get_i64(known, "index", 0) || term < json_get_i64(known, "term", 0)) {
+        is_rewritten(life) || term < json_get_i64(known, "term", 0)) {
         raise_alarm(context);
         return false;
     }
     life->index = index;
+    if (!call_number(&life->call, "appliedEnd", &life->end)) {
+        life->end = 0;
+    }
     life->level = json_get_i64(status, "featureLevel", 0);
     if (known == NULL || is_lineage(lineage) != is_lineage(noted) ||
         (index > json_get_i64(known, "index", 0) &&
          context->now_ms >= life->noted_ms + NOTE_PERIOD_MS)) {
         life->noted_ms = context->now_ms;
         json_object_set_new(context->notes, "life",
-                            json_pack("{s:O?, s:I, s:I}", "lineage",
+                            json_pack("{s:O?, s:I, s:I, s:I}", "lineage",
                                       json_object_get(status, "lineage"), "term", (json_int_t)term,
-                                      "index", (json_int_t)index));
+                                      "index", (json_int_t)index, "end", (json_int_t)life->end));
         notes_changed(context);
     }
     return true;
@@ -111,7 +124,14 @@ void source_life_step(struct source_life *life, struct context *context)
     json_t *status = NULL;
     life->asking =
         life->asking || (context->master.host.port != 0 && rounds_begin(context, &life->rounds));
+    const json_t *noted = json_object_get(context->notes, "life");
+    if (life->index < json_get_i64(noted, "index", 0)) {
+        life->index = json_get_i64(noted, "index", 0);
+        life->end = json_get_i64(noted, "end", 0);
+        call_reset(&life->call); // A request under way names another entry.
+    }
     draft_init(&draft, REQUEST_RAFTMQ_STATUS);
+    draft_number(&draft, "entry", life->index);
     if (!life->asking ||
         !request_succeeds(context, PART_LIFE, &life->call, &context->master, &draft, asking) ||
         (!knows_lineage(context) &&

@@ -2,10 +2,10 @@
  * gone back to an older state. Whatever such a source lacks was lost, not deleted, so copying must
  * stop.
  *
- * The engine's notes in the log keep what was last seen ("life": "lineage", "term" and "index"),
- * and the permanent alarm ("lost"). A source of release 0.3 has no lineage id, and its new log can
- * outgrow the old one. So the notes also keep the id of its cluster record ("record"), which empty
- * disks and a restore change. Engine thread. */
+ * The engine's notes in the log keep what was last seen ("life": "lineage", "term", "index" and
+ * "end"), and the permanent alarm ("lost"). A source of release 0.3 has no lineage id, and its new
+ * log can outgrow the old one. So the notes also keep the id of its cluster record ("record"),
+ * which empty disks and a restore change. Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_COPY_SOURCE_LIFE_H
 #define BROKER_FEATURES_MIRROR_ENGINE_COPY_SOURCE_LIFE_H
 
@@ -20,6 +20,7 @@ struct source_life {
     struct call topology;
     int64_t level; /* The source's feature level; 0 before the first round. */
     int64_t index; /* The highest applied index that the source has reported. */
+    int64_t end;   /* The log position at which that entry ends; 0 if the source did not say. */
     uint64_t noted_ms;
 };
 
