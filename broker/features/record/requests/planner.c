@@ -399,6 +399,27 @@ static void describe_founders(struct planning *planning, const struct topology_g
     }
 }
 
+/* A group that starts small only because the cluster has lost a node is meant to have the usual
+ * count, like the other groups, so that a rebalance restores it with them. */
+static void inherit_intent(struct planning *planning, struct topology_group *group)
+{
+    const struct change *change = planning->change;
+    if (change->replicas != 0 || node_set_count(&change->nodes) != 0 ||
+        node_set_count(&group->replicas) >= REPLICAS_USUAL) {
+        return;
+    }
+    for (size_t i = 1; i < planning->topology->group_count; i++) {
+        const struct topology_group *other = &planning->topology->groups[i];
+        if (other->state == GROUP_ACTIVE && other->intended >= REPLICAS_USUAL) {
+            group->intended = REPLICAS_USUAL;
+            plan_note(planning, NOTE_STEP,
+                      "%s has fewer than %d replicas until you add a node and rebalance.",
+                      group->name.text, REPLICAS_USUAL);
+            return;
+        }
+    }
+}
+
 static void plan_add_group(struct planning *planning)
 {
     struct topology *topology = planning->topology;
@@ -440,6 +461,7 @@ static void plan_add_group(struct planning *planning)
         group->state = GROUP_STARTING;
         group->replicas = group->placed = nodes;
         describe_founders(planning, group);
+        inherit_intent(planning, group);
         plan_note(planning, NOTE_STEP,
                   "%s gets all users, consumer groups and settings, and then registers. It gets no "
                   "topic, so no ordering key moves.",

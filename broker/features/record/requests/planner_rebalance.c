@@ -131,17 +131,31 @@ struct shift {
     unsigned gain;
 };
 
+/* Returns a node that has a replica of the group and is down, or 0. */
+static unsigned down_replica(const struct planning *planning, const struct topology_group *group)
+{
+    NODE_SET_FOREACH(id, &group->replicas)
+    {
+        if (!node_set_has(&planning->sightings->up, id)) {
+            return id;
+        }
+    }
+    return 0;
+}
+
 /* Updates *best if moving one of this group's replicas evens out the load more. It prefers the
- * widest gap in load, and then a replica that is not the preferred leader. */
+ * widest gap in load, and then a replica that is not the preferred leader. While a replica is down,
+ * only that one may move, because its node's decommission would undo any other move. */
 static void consider(const struct planning *planning, struct topology_group *group,
                      const unsigned *load, struct shift *best)
 {
     const struct node_set welcome = plan_welcome_nodes(planning, group, planning->sightings->up);
+    const unsigned down = down_replica(planning, group);
     NODE_SET_FOREACH(from, &group->replicas)
     {
         NODE_SET_FOREACH(to, &welcome)
         {
-            if (load[from] < load[to] + 2 || from == group->pinned) {
+            if (load[from] < load[to] + 2 || from == group->pinned || (down != 0 && from != down)) {
                 continue;
             }
             unsigned gain = 2 * (load[from] - load[to]) + (from != group->leader);
@@ -181,6 +195,17 @@ static void even_out(struct planning *planning)
     }
 }
 
+static void note_down_nodes(struct planning *planning)
+{
+    for (unsigned id = 1; id <= NODE_ID_MAX; id++) {
+        if (!node_set_has(&planning->sightings->up, id) &&
+            placement_load(planning->projected, id) > 0) {
+            plan_note(planning, NOTE_STEP,
+                      "Node %u is down and keeps replicas. Start it, or decommission it.", id);
+        }
+    }
+}
+
 bool plan_rebalance(struct planning *planning)
 {
     struct topology *projected = planning->projected;
@@ -202,6 +227,7 @@ bool plan_rebalance(struct planning *planning)
     }
     if (room) {
         even_out(planning);
+        note_down_nodes(planning);
     }
     // If some replicas found no node, the possible moves still happen, and the operation then ends
     // as failed.

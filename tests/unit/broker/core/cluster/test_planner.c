@@ -582,6 +582,28 @@ static void a_pin_does_not_keep_a_replica_that_is_down(void **state)
     assert_int_equal(topology->moves[0].from, 3);
 }
 
+static void a_rebalance_moves_no_live_replica_beside_one_that_is_down(void **state)
+{
+    (void)state;
+    start_nodes(1, 3, 0);
+    add_groups(3);
+    start_nodes(4, 4, 0);
+    node_set_put(&sightings.up, 3, false);
+    change((struct change){.action = CHANGE_REBALANCE});
+    assert_int_equal(topology->move_count, 1);
+    assert_int_equal(topology->moves[0].from, 3);
+}
+
+static void a_group_that_is_added_while_a_node_is_missing_intends_the_usual_count(void **state)
+{
+    (void)state;
+    start_group(2, 2, FEATURE_LEVEL_5)->intended = 3;
+    change((struct change){.action = CHANGE_ADD_GROUP, .group = slice_text("usual")});
+    assert_int_equal(topology_group_named(topology, slice_text("usual"))->intended, 3);
+    change((struct change){.action = CHANGE_ADD_GROUP, .group = slice_text("two"), .replicas = 2});
+    assert_int_not_equal(topology_group_named(topology, slice_text("two"))->intended, 3);
+}
+
 /* As the record adopts a `node remove`. */
 static void remove_by_hand(size_t group, unsigned node)
 {
@@ -657,6 +679,8 @@ int main(void)
         PLAN_TEST(a_pin_needs_level_5_in_the_record_and_the_group),
         PLAN_TEST(a_pin_yields_to_a_decommission_and_ends_with_the_replica),
         PLAN_TEST(a_pin_does_not_keep_a_replica_that_is_down),
+        PLAN_TEST(a_rebalance_moves_no_live_replica_beside_one_that_is_down),
+        PLAN_TEST(a_group_that_is_added_while_a_node_is_missing_intends_the_usual_count),
         PLAN_TEST(a_rebalance_leaves_pinned_replicas_and_a_pin_moves_no_other_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
