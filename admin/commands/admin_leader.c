@@ -89,13 +89,26 @@ static enum cli_exit run_undo(struct cli *cli, const struct transfer_options *op
     return change_run(cli, &request);
 }
 
-static void print_transfer(struct cli *cli, const struct broker_data *group, int64_t pinned)
+/* Returns the node to which the record pins this group's leader, or 0. */
+static int64_t recorded_pin(const struct cli *cli, json_t *status)
+{
+    json_t *groups = json_pack("[O]", status);
+    json_t *findings = json_array();
+    record_intent_findings(cli, groups, findings);
+    json_decref(findings);
+    json_decref(groups);
+    return json_integer_value(json_object_get(status, "pinnedLeader"));
+}
+
+/* `new_pin` is the node that this transfer has pinned, or 0. */
+static void print_transfer(struct cli *cli, const struct broker_data *group, int64_t new_pin)
 {
     json_t *result = group_status(cli, group);
+    int64_t pinned = new_pin != 0 ? new_pin : recorded_pin(cli, result);
     json_object_del(result, "replicas");
     const char *health = json_string_value(json_object_get(result, "health"));
     json_object_set_new(result, "health", json_string(cli->json ? health : health_text(health)));
-    json_object_set_new(result, "pinned", json_boolean(pinned != 0));
+    json_object_set_new(result, "pinned", json_boolean(new_pin != 0));
     if (pinned != 0) {
         json_object_set_new(result, "pinnedLeader", json_integer(pinned));
     }

@@ -61,6 +61,8 @@ class DefaultCluster(unittest.TestCase):
         self.assertIn(UNDO, cluster.cli("cluster", "status"))
         self.assertEqual(field(cluster, "pinnedLeader"), [2, None, None])
         self.assertEqual(document(cluster, "leader", "show")[0]["pinnedLeader"], 2)
+        self.assertIn(UNDO, cluster.cli("leader", "transfer", A, "-m", "1", "--temporary"))
+        wait_for("the pinned leader's return", lambda: leaders(cluster) == [2, 2, 3])
 
         cluster.cli("node", "drain", "2", "--wait", "--client-refresh", "0")
         self.assertIn("drained", cluster.cli("leader", "transfer", C, "-m", "2", expect=1))
