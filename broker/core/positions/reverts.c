@@ -6,6 +6,8 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
+#include <stdio.h>
+
 enum {
     FORK_SIZE_ABOUT = 64,
     /* After a broker group reverts to an earlier state, its nodes start and the evidence arrives
@@ -131,7 +133,12 @@ bool revert_holds_back(struct broker *broker, const struct request *request,
         return false;
     }
     if (knows_every_message(broker)) {
-        revert_note(broker, "a consumer's position beyond the end of its queue");
+        char witness[2 * NAME_MAX_SIZE + 128];
+        snprintf(witness, sizeof witness,
+                 "the position of consumer group %.*s beyond the end of %.*s, unless it is from "
+                 "another cluster",
+                 SLICE_ARGS(at->group), SLICE_ARGS(at->topic));
+        revert_note(broker, witness);
     }
     return true;
 }
