@@ -173,6 +173,8 @@ def check_includes(name, text, say):
         if not match:
             continue
         kind, target = match.groups()
+        if ".." in target.split("/"):
+            say(name, number, f"name {target} from the top folder, so that its layer is checked")
         if kind == '"' and not any(path.startswith(tuple(ours))
                                    for path in (target, features.place(target))):
             say(name, number, f"{layer[0]} may not include {target}")
