@@ -375,8 +375,8 @@ bool peer_groups_note(struct peer_groups *groups, const struct broker_data *data
         return true;
     }
     if (group == NULL) {
-        // Broker groups in a topic's route get a higher limit than those that merely share the
-        // cluster name.
+        // The table of peer groups is bounded. Groups that merely share the cluster name are
+        // turned away sooner, to leave space for those in a topic's route.
         size_t max = sighting == SEEN_IN_ROUTE ? TABLE_MAX : PEERS_REMEMBERED_MAX;
         if (groups->table.count >= max || data->name.size == 0 || !name_set(&name, data->name)) {
             return false;

@@ -20,8 +20,8 @@ struct lanes {
     Pb__Endpoints *of[LANES];
 };
 
-/* Returns true if this client's addresses may be split, in which case lanes_plan() needs node
- * reports. `language` is a LANGUAGE_ code. */
+/* Returns true if routes may give this client subsets (lanes) of its configured addresses, each
+ * with its own connection. lanes_plan() then needs node reports. `language` is a LANGUAGE_ code. */
 bool lanes_possible(const Pb__Endpoints *asked, int32_t language);
 
 /* `seed` spreads clients over the lanes, and must be the same for a client at every node. Without

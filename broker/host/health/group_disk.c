@@ -43,7 +43,8 @@ void group_look_at_disk(struct group_host *host, uint64_t now)
     replica_host_glance(host->replica, &view);
     bool low = free_space_low(host, now) || view.log_room != REPLICA_ROOM_FINE ||
                host->disk.yields || checkpointer_waits(&host->checkpointer);
-    // Below the ratio no trim is due, so none would ever end the wait.
+    // Reject sends to keep space for a trim only above diskSpaceCleanForciblyRatio. Below it no
+    // trim is due, so they would be rejected for ever.
     broker->keeps_space =
         !low && host->pressure.over_ratio && host->disk.available < space_for_trims(host);
     bool full = low || broker->keeps_space;

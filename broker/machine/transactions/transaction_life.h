@@ -1,5 +1,6 @@
 /* The life of a transaction: every phase, and every move between two. Each change is asserted
- * against this table, and so is each step of tests/model/transactions.pml. Pure.
+ * against this table, and so is each move in tests/model/transactions.pml, which leaves out expiry
+ * and the closing of a listed transaction. Pure.
  *
  *                           half message
  *                                |
