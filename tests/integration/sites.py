@@ -42,7 +42,7 @@ class TwoSites(unittest.TestCase):
         self.first, self.second = self.enterContext(first), self.enterContext(second)
         first.wait_ready()
         second.wait_ready()
-        self.manual = Manual("reference/standby.md", second, first.namesrv,
+        self.manual = Manual("guide/standby.md", second, first.namesrv,
                              first.credentials("admin"))
 
     def rows(self):

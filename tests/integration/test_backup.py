@@ -1,4 +1,4 @@
-"""The loss of a whole cluster under load, and its restore from S3 by docs/reference/backup.md."""
+"""The loss of a whole cluster under load, and its restore from S3 by docs/guide/backup.md."""
 
 import json
 import threading
@@ -166,7 +166,7 @@ class Disaster(unittest.TestCase):
 
     def test_all_disks_are_lost(self):
         archive = self.enterContext(self.store())
-        self.page = Page("reference/backup.md")
+        self.page = Page("guide/backup.md")
         self.cluster = cluster = self.enterContext(SecuredCluster(settings={
             **QUICK, **archive.settings, "archiveIntervalMs": 1000,
             "transactionCheckInterval": 500}))

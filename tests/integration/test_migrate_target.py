@@ -78,7 +78,7 @@ class SourceOfRelease3(unittest.TestCase):
         for site in (source, target):
             site.wait_ready()
         half = self.furnish(source)
-        manual = Manual("reference/migrate.md", target, source.namesrv, source.credentials("admin"))
+        manual = Manual("guide/migration.md", target, source.namesrv, source.credentials("admin"))
 
         # Update on the cluster must not be a way to a super user.
         target.add_user("operator", "All", "Cluster:*")
@@ -133,7 +133,7 @@ class Consumers(unittest.TestCase):
             self.enterContext(site)
         for site in sites:
             site.wait_ready()
-        self.manual = Manual("reference/migrate.md", self.target, self.source.namesrv,
+        self.manual = Manual("guide/migration.md", self.target, self.source.namesrv,
                              self.source.credentials("admin"))
 
     def test_they_get_neither_an_old_offset_nor_the_engines_rights(self):

@@ -1,4 +1,4 @@
-"""The commands of docs/reference/standby.md between two clusters, and what can go wrong."""
+"""The commands of docs/guide/standby.md between two clusters, and what can go wrong."""
 
 import re
 import shutil
@@ -34,7 +34,7 @@ class Sites(unittest.TestCase):
 
 
 def mirror_of(source, target, user="admin"):
-    return Manual("reference/standby.md", target, source.namesrv, source.credentials(user))
+    return Manual("guide/standby.md", target, source.namesrv, source.credentials(user))
 
 
 def send_to(site, topic, key):

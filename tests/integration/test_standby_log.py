@@ -308,7 +308,7 @@ class Faults(Following):
         self.open_sites(site(nodes=1, groups=1), site(nodes=1, groups=1))
         third = self.enterContext(site(nodes=1, groups=1))
         third.wait_ready()
-        late = Manual("reference/standby.md", third, self.first.namesrv,
+        late = Manual("guide/standby.md", third, self.first.namesrv,
                       self.first.credentials("admin"))
         self.first.create_topic("T", 1)
         for manual in late, self.manual:
@@ -331,7 +331,7 @@ class Faults(Following):
         self.open_sites(site(nodes=1, groups=3), site(nodes=1, groups=3))
         third = self.enterContext(site(nodes=1, groups=3))
         third.wait_ready()
-        other = Manual("reference/standby.md", third, self.first.namesrv,
+        other = Manual("guide/standby.md", third, self.first.namesrv,
                        self.first.credentials("admin"))
         self.first.create_topic("T", 1)
         kinds = {A: ("--standby", "--standby"), B: ("", ""), C: ("--standby", "")}
@@ -381,7 +381,7 @@ class Faults(Following):
         self.wait_level(A)
         wipe(first)
         self.manual.run("promote --yes --force")
-        back = Manual("reference/standby.md", first, second.namesrv, second.credentials("admin"))
+        back = Manual("guide/standby.md", first, second.namesrv, second.credentials("admin"))
         back.run("start --standby")
         back.run("cutover --yes")
         old = Engine(second, A)

@@ -124,7 +124,7 @@ class Polling(TwoSites):
         self.open_sites(site_of_0_3(3), site(nodes=1, groups=3))
         first, third = self.first, self.enterContext(site(nodes=1, groups=3))
         third.wait_ready()
-        both = self.manual, Manual("reference/standby.md", third, first.namesrv,
+        both = self.manual, Manual("guide/standby.md", third, first.namesrv,
                                    first.credentials("admin"))
         first.create_topic("T", 1)
         for manual in both:

@@ -82,7 +82,7 @@ class Routes(TwoSites):
         self.open_with_one_key(nameservers=2, nodes=1, groups=1)
         first = self.first
         one, other = first.namesrv.split(";")
-        self.manual = Manual("reference/standby.md", self.second, one, first.credentials("admin"))
+        self.manual = Manual("guide/standby.md", self.second, one, first.credentials("admin"))
         self.manual.run("start --standby")
         self.wait_row(A, "the copy", lambda row: row.get("holders"))
         self.assert_refused(other, "migrate set")

@@ -1,4 +1,4 @@
-"""The program of docs/reference/first-transaction.md."""
+"""The program of docs/guide/java.md."""
 
 import json
 import os

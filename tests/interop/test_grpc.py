@@ -134,11 +134,11 @@ class Python(unittest.TestCase):
             dev.cli("topic", "create", "Orders")
             endpoints = re.search(r"gRPC endpoints: (\S+)", dev.output.read_text())[1]
             self.assertEqual(self.python(example, endpoints), "received: order-1 is paid\n")
-        manual = (HERE.parents[1] / "docs/reference/grpc.md").read_text()
+        manual = (HERE.parents[1] / "docs/guide/grpc.md").read_text()
         self.assertIn(re.search(r"```python\n(.*?)```", manual, re.S)[1], example.read_text())
 
     def test_the_manual_on_a_secured_cluster(self):
-        manual = (HERE.parents[1] / "docs/reference/grpc.md").read_text()
+        manual = (HERE.parents[1] / "docs/guide/grpc.md").read_text()
         script = re.search(r"```sh\n(.*?)```", manual, re.S)[1]
         with SecuredGrpcCluster() as cluster:
             cluster.wait_ready()

@@ -1,4 +1,4 @@
-"""The commands of docs/reference/migrate.md, under stock Java clients that are never restarted.
+"""The commands of docs/guide/migration.md, under stock Java clients that are never restarted.
 
 The short form has one source broker and shortens the clients' polls. The long tier has each kind
 of source, with the clients at their defaults.
@@ -81,7 +81,7 @@ class Migrate(unittest.TestCase):
         self.namesrv = (self.enterContext(LocalAgent(source.namesrv)) if through_agent
                         else source).namesrv
         self.shop = wait_for("the clients", lambda: self.open_shop(client), PATIENCE)
-        self.manual = Manual("reference/migrate.md", self.cluster, source.namesrv,
+        self.manual = Manual("guide/migration.md", self.cluster, source.namesrv,
                              source.user and source.credentials())
 
     def open_shop(self, client):

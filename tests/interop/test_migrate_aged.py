@@ -78,7 +78,7 @@ class Case(unittest.TestCase):
         self.old = self.enterContext(self.source.connect(GROUP))
         wait_for("Apache's first statistics", lambda: self.old.invoke(28, expect=None).code == 0)
         self.mirror = Mirror(self.cluster)
-        self.manual = Manual("reference/migrate.md", self.cluster, self.source.namesrv,
+        self.manual = Manual("guide/migration.md", self.cluster, self.source.namesrv,
                              self.source.user and self.source.credentials())
 
     def setting(self, key):

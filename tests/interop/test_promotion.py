@@ -1,4 +1,4 @@
-"""The commands of docs/reference/standby.md between default clusters, with a stock Java consumer."""
+"""The commands of docs/guide/standby.md between default clusters, with a stock Java consumer."""
 
 import json
 import os
@@ -43,7 +43,7 @@ class Promotion(unittest.TestCase):
         standby.wait_ready()
         first.create_topic("Orders")
         first.add_user("shop", "Pub,Sub", "Topic:*", "Group:*")
-        manual = Manual("reference/standby.md", standby, first.namesrv, first.credentials("admin"))
+        manual = Manual("guide/standby.md", standby, first.namesrv, first.credentials("admin"))
         manual.step("start")
         consumed = [f"consumed-{number}" for number in range(60)]
         unread = [f"unread-{number}" for number in range(60)]
@@ -95,7 +95,7 @@ class GrpcClients(unittest.TestCase):
         old.run("send", "Orders", "consumed")
         old.wait_received("Billing", ["consumed"])
         wait_for("the ack", lambda: offsets(first) == 1)
-        manual = Manual("reference/standby.md", standby, first.namesrv, first.credentials("admin"))
+        manual = Manual("guide/standby.md", standby, first.namesrv, first.credentials("admin"))
         manual.step("start")
         wait_for("the copy", lambda: copied(manual) == 1)
         self.assertTrue(early.attempt("producer", "Orders") or early.attempt("send", "Orders", "x"))

@@ -1,6 +1,6 @@
 """Stock Java clients, over remoting and gRPC, while a secured cluster grows from three nodes and
 groups to six and shrinks again. Each host has a network namespace, and the operator types only
-the commands of docs/reference/scaling.md."""
+the commands of docs/guide/scaling.md."""
 
 import collections
 import contextlib

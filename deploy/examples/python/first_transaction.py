@@ -1,4 +1,4 @@
-"""Sends a transactional message over gRPC and receives it. See docs/reference/grpc.md."""
+"""Sends a transactional message over gRPC and receives it. See docs/guide/grpc.md."""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-# An application with an agent sidecar (docs/reference/agent.md), beside a release named raftmq.
+# An application with an agent sidecar (docs/guide/agent.md), beside a release named raftmq.
 # Name your two images. The Secret shop has the application's own credentials.
 apiVersion: apps/v1
 kind: Deployment
