@@ -1,5 +1,4 @@
-# An application with the agent as a sidecar (docs/guide/agent.md).
-# It needs Kubernetes 1.29, which starts
+# An application with an agent sidecar (docs/guide/agent.md). It needs Kubernetes 1.29, which starts
 # the agent before the application and stops it afterwards. kustomization.yaml leaves it out.
 apiVersion: apps/v1
 kind: Deployment
