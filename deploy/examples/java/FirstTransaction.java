@@ -1,6 +1,12 @@
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Properties;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.apache.rocketmq.acl.common.AclClientRPCHook;
+import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.producer.LocalTransactionState;
 import org.apache.rocketmq.client.producer.TransactionListener;
 import org.apache.rocketmq.client.producer.TransactionMQProducer;
@@ -8,7 +14,7 @@ import org.apache.rocketmq.client.producer.TransactionSendResult;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
 
-/** Commits one transactional message to the topic Orders. The argument is a nameserver address. */
+/** Commits one transactional message to Orders. Arguments: [NAMESERVERS [CREDENTIALS_FILE]]. */
 public class FirstTransaction implements TransactionListener {
     // Stands in for a database, which must outlive the process.
     private final Set<String> committed = ConcurrentHashMap.newKeySet();
@@ -32,8 +38,26 @@ public class FirstTransaction implements TransactionListener {
             : LocalTransactionState.UNKNOW;
     }
 
+    /** Returns a hook that signs requests, given the file of `raftmq user create`. */
+    static AclClientRPCHook readCredentials(String path) throws IOException {
+        Properties file = new Properties();
+        try (var reader = Files.newBufferedReader(Path.of(path))) {
+            file.load(reader);
+        }
+        return new AclClientRPCHook(
+            new SessionCredentials(unquoted(file, "accessKey"), unquoted(file, "secretKey")));
+    }
+
+    private static String unquoted(Properties file, String key) throws IOException {
+        if (!file.containsKey(key)) {
+            throw new IOException("the credentials file has no " + key);
+        }
+        return file.getProperty(key).strip().replaceFirst("^\"(.*)\"$", "$1");
+    }
+
     public static void main(String[] arguments) throws Exception {
-        TransactionMQProducer producer = new TransactionMQProducer("checkout");
+        AclClientRPCHook credentials = arguments.length > 1 ? readCredentials(arguments[1]) : null;
+        TransactionMQProducer producer = new TransactionMQProducer("checkout", credentials);
         producer.setNamesrvAddr(arguments.length > 0 ? arguments[0] : "127.0.0.1:9876");
         producer.setTransactionListener(new FirstTransaction());
         producer.start();
