@@ -58,6 +58,7 @@ class Platform(unittest.TestCase):
     def assert_contents_are_listed(self, prefix):
         documents = prefix / "share/doc/raftmq"
         run("sha256sum", "--check", "--quiet", documents / "SHA256SUMS", cwd=prefix)
+        self.assertTrue((documents / "deploy/examples/java/FirstTransaction.java").exists())
         rows = list(csv.DictReader((documents / "BUNDLED.tsv").read_text().splitlines(),
                                    delimiter="\t"))
         listed = {name for row in rows for name in row["files"].split() if ".so" in name}
