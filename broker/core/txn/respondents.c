@@ -431,10 +431,9 @@ static struct census take_census(const struct inquiry *inquiry,
     }
     census.newcomers +=
         speaker != NULL && !speaker_is_member && census.speaker_rank == RANK_UNKNOWN;
-    // If the log shows that this producer group also sends to other topics, and no connected
-    // producer is known to do so, then a producer that has sent nothing may be that other service.
-    if (is_cautious(inquiry) && has_other_topics(transaction) &&
-        census.ranks[RANK_OTHER_TOPICS] == 0) {
+    // If the log shows that this producer group also sends to other topics, then a producer that
+    // has sent nothing may belong to that other service.
+    if (is_cautious(inquiry) && has_other_topics(transaction)) {
         census.newcomers = 0;
     }
     return census;

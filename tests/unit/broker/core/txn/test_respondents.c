@@ -307,7 +307,9 @@ static void a_new_leader_knows_from_the_log_that_an_idle_producer_may_be_a_stran
     const struct half paid = orphan();
     fail_over();
     const struct producer *orders = start(ROLLBACK);
-    run(5 * MINUTE_MS);
+    run(2 * MINUTE_MS);
+    start_sender_of("O", ROLLBACK); // A busy instance does not vouch for the idle one.
+    run(3 * MINUTE_MS);
     assert_true(orders->checks > 2);
     assert_int_equal(find(&paid)->state, TRANSACTION_PENDING);
     start(COMMIT);
@@ -374,8 +376,7 @@ static void after_a_failover_a_denial_passes_the_check_on(void **state)
 static void a_rollback_counts_once_every_producer_has_said_so(void **state)
 {
     (void)state;
-    const struct producer *const all[] = {start(ROLLBACK), start_at(1, ROLLBACK),
-                                          start_sender_of("O", ROLLBACK)};
+    const struct producer *const all[] = {start(ROLLBACK), start_at(1, ROLLBACK), start(ROLLBACK)};
     const struct half half = orphan();
     run(74000);
     assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
