@@ -14,7 +14,8 @@ INTRODUCTION = """\
 `raftmq cluster status`, `raftmq doctor` and the console show these findings, and an
 [alert](alerts.md) names its finding in the label `finding`. [Troubleshooting](troubleshooting.md)
 explains how to read them. Words in capitals come from the evidence, and a part in brackets appears
-only where it applies.
+only where it applies. The status leaves out what `doctor` finds by examining each host and address,
+such as `settings-differ`, `clock-skew` and `route-unreachable`.
 """
 
 

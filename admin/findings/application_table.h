@@ -27,7 +27,8 @@
     X(CONSUMERS_OFFLINE, "consumers-offline", WARNING, "application",                              \
       "group {group} has a backlog of at least {messages} on {topics}, and no consumer "           \
       "connected to {brokers}",                                                                    \
-      "Start its consumers. If it is no longer used, run `raftmq group delete {group}`.")          \
+      "Start its consumers. If they run, check their credentials and their network. Only if the "  \
+      "group is no longer used, run `raftmq group delete {group}`.")                               \
     X(CONSUMERS_IDLE, "consumers-idle", NOTE, "application",                                       \
       "group {group} has {consumers} consumers, but topic {topic} has a queue count of "           \
       "{queueCount}, so some of them get none of its messages[; clients: {clients}]",              \
@@ -85,6 +86,10 @@
       "clients: {clients}]",                                                                       \
       "Correct the name or namespace, or run `raftmq topic create {topic}`. A client asks for "    \
       "a deleted topic until it restarts.")                                                        \
+    X(TOPIC_READ_ONLY, "topic-read-only", NOTE, "application",                                     \
+      "topic {topic} takes no sends on {brokers}; a producer that finds no other queue fails "    \
+      "with `No route info`",                                                                      \
+      "If that is not intended, run `raftmq topic create {topic} -p 6 -b BROKER` for each.")       \
     X(TOPIC_MISTYPED, "topic-mistyped", WARNING, "application",                                    \
       "a send created topic {topic}, which nobody consumes and whose name resembles "              \
       "{similar}[; clients: {clients}]",                                                           \

@@ -10,8 +10,8 @@
       "{awaited} cannot start without it][; "                                                      \
       "no leader in {stopped}][; one more failure stops {fragile}][; further failures that its "   \
       "broker groups survive: {tolerated}]",                                                       \
-      "Start or restart it, or check its address and the firewall.[ If it is lost for good, run "  \
-      "`raftmq "                                                                                   \
+      "Start or restart it, or check its address and the firewall.[ If it is lost for good, add "  \
+      "a replacement, and run `raftmq "                                                            \
       "node decommission {node}`.{formed}][ Only if a majority is lost for good, first run "       \
       "`raftmq broker-group unsafe-recover` for {stopped}.]")                                      \
     X(NODE_ABSENT, "node-absent", WARNING, "node",                                                 \
@@ -173,6 +173,11 @@
       "{groups}: retention is blocked, so the disks keep filling",                                 \
       "Add disk space[, or set fileReservedTimeMs={freeingAge}ms and reload, which deletes all "   \
       "messages older than {freeingMs}].")                                                         \
+    X(SENDS_FORBIDDEN, "sends-forbidden", WARNING, "settings",                                     \
+      "{groups}: brokerPermission or routePermission forbids sends, so producers find no queue "   \
+      "there",                                                                                     \
+      "Unless a migration needs this, run `raftmq config set brokerPermission=6 "                  \
+      "routePermission=6`.")                                                                       \
     X(RETENTION_PAUSED, "retention-paused", WARNING, "retention",                                  \
       "{groups}: retention is paused, so the disks keep filling",                                  \
       "`raftmq config set retentionPaused=false` resumes it.")                                     \

@@ -179,6 +179,9 @@ static void judge_leader(const json_t *group, const json_t *leader, json_t *find
     if (json_member_number(group, "voters") == 2) {
         finding_on_group(findings, FINDING_TWO_VOTERS, name, json_object());
     }
+    if (says(report, "sendsForbidden")) {
+        finding_on_group(findings, FINDING_SENDS_FORBIDDEN, name, json_object());
+    }
     if (says(report, "retentionPaused")) {
         finding_on_group(findings, FINDING_RETENTION_PAUSED, name, json_object());
     }

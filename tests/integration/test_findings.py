@@ -144,6 +144,13 @@ def retention_is_paused(site):
     site.cli("config", "set", "retentionPaused=false")
 
 
+@stage(Default, "sends-forbidden", "broker-a, broker-b, broker-c: brokerPermission")
+def the_cluster_is_read_only(site):
+    site.cli("config", "set", "brokerPermission=4")
+    yield
+    site.cli("config", "set", "brokerPermission=6")
+
+
 @stage(Default, "leader-pinned", "pinned to node 2")
 def a_leader_is_transferred(site):
     site.cli_when_well("leader", "transfer", A, "-m", "2")

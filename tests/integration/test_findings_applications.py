@@ -148,6 +148,24 @@ def wrong_tag(stage, name):
     return [Consumer(stage, name, name, tags="Paid", brokers=stage.cluster.group_names)]
 
 
+@mistake("filter-matches-nothing", "{0}/{0}")
+def redeployed(stage, name):
+    """The group has received messages under an earlier subscription."""
+    earlier = Application(stage)
+    earlier.send(name, 2, TAGS="paid")
+    call(earlier.at("broker-a"), 11, consumerGroup=name, topic=name, queueId=0, queueOffset=0,
+         maxMsgNums=32, sysFlag=4, commitOffset=0, suspendTimeoutMillis=0, subVersion=0,
+         subscription="*", expressionType="TAG")
+    earlier.stop()
+    Application(stage, lambda application: application.send(name, 2, TAGS="paid"))
+    return [Consumer(stage, name, name, tags="Paid", brokers=stage.cluster.group_names)]
+
+
+@mistake("topic-read-only")
+def frozen(stage, name):
+    stage.cluster.cli("topic", "create", name, "-p", "4")
+
+
 @mistake("filter-invalid")
 def bad_sql(stage, name):
     return [Consumer(stage, name, name, tags="a >", kind="SQL92")]
@@ -429,6 +447,8 @@ class ApplicationFindings(unittest.TestCase):
         cluster.create_topic("Unrouted")
         cluster.cli("dlq", "purge", "dead", "--yes")
         # These wait for an operator's decision.
+        for broker in stage.cluster.group_names:
+            stage.cluster.cli("topic", "create", "frozen", "-p", "6", "-b", broker)
         self.wait_for_exactly(stage, [
             ("producers-offline", "orphan", []), ("producers-offline", "unsure", []),
             ("transactions-contradicted", "fickle", []), ("transactions-expired", "expired", [])])

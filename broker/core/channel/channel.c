@@ -420,6 +420,7 @@ static bool subscription_set(struct channels *channels, struct client_group *gro
     known->trouble = trouble;
     known->tags = expression_is_tags(offer->expression_type);
     known->version = offer->version;
+    known->given_before = offer->given;
     keep_expression(channels, known, offer->holder, expression);
     return is_new;
 }

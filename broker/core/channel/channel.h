@@ -144,6 +144,7 @@ struct subscription {
     struct holder *holder;         /* Of the channel that last set it; may be NULL. */
     struct message_filter *filter; /* NULL: the expression is not valid, */
     struct sql_trouble trouble;    /* for this reason. */
+    uint64_t given_before;         /* Messages that the group got before this version. */
 };
 
 /* One subscription of a heartbeat. Borrows. */
@@ -153,6 +154,7 @@ struct subscription_offer {
     struct slice expression;
     int64_t version;
     struct holder *holder; /* May be NULL. */
+    uint64_t given;        /* delivered_total() of its consumer group and topic. */
 };
 
 struct client_group {

@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/request_bounds.h"
 #include "broker/core/consume/consume_service.h"
+#include "broker/core/stats/delivered.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/decoding/json_shape.h"
@@ -87,8 +88,10 @@ static void learn(struct broker *broker, const struct inquiry *inquiry, struct s
         shape.members <= REQUEST_MEMBERS_MAX &&
         running_subscription_decode(running_info, name_slice(&inquiry->topic), &body, &data) ==
             STATUS_OK) {
-        const struct subscription_offer offer = {data.topic, data.expression_type, data.expression,
-                                                 data.version, channel->holder};
+        const struct subscription_offer offer = {
+            data.topic,      data.expression_type,
+            data.expression, data.version,
+            channel->holder, delivered_total(broker, name_slice(&members->name), data.topic)};
         client_group_subscribe_one(&broker->channels, members, &offer);
         body_close(&body);
     }

@@ -13,6 +13,7 @@
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/produce/receipts.h"
 #include "broker/core/replication/relay.h"
+#include "broker/core/stats/delivered.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/body_list.h"
 #include "common/remoting/codes.h"
@@ -146,6 +147,7 @@ static bool join_consumer(struct broker *broker, struct channel *channel,
                 .expression = subscription->expression,
                 .version = subscription->version,
                 .holder = channel->holder,
+                .given = delivered_total(broker, name_slice(&group->name), subscription->topic),
             };
         }
         if (client_group_subscribe(&broker->channels, group, offers, data->subscription_count) &&

@@ -34,9 +34,9 @@ const struct service observe_service = {on_open,         NULL, NULL, on_tick,   
 
 void observe_report(struct broker *broker, struct buf *out)
 {
-    static void (*const parts[])(struct survey *) = {survey_mistyped_topics, survey_consumers,
-                                                     survey_progress, survey_dead_letters,
-                                                     survey_transactions};
+    static void (*const parts[])(struct survey *) = {
+        survey_mistyped_topics, survey_consumers,    survey_progress,
+        survey_dead_letters,    survey_transactions, survey_read_only_topics};
     struct survey survey = {.broker = broker,
                             .now_ms = clock_monotonic_ms(broker->ports->clock),
                             .delay_ms = broker->settings->finding_delay_ms};

@@ -80,7 +80,7 @@ static bool has_unmatched_filter(const struct look *look, const struct client_gr
         members == NULL ? NULL : client_group_subscription(members, topic);
     const struct message_filter *filter = subscription == NULL ? NULL : subscription->filter;
     return filter != NULL && (filter->sql != NULL || !filter->tags.all) &&
-           delivered_nothing(look->broker, look->group, topic);
+           delivered_nothing(look->broker, look->group, topic, subscription->given_before);
 }
 
 static void watch_offset(const struct look *look, struct pair_watch *pair,

@@ -37,7 +37,7 @@ struct pair_watch {
     uint64_t moved_ms;     /* When an offset last moved. */
     uint64_t caught_up_ms; /* When an offset last moved in a queue that had an old backlog. */
     bool attended;
-    bool unmatched; /* The consumer group has a filter, and has received no message of the topic. */
+    bool unmatched; /* The consumer group has a filter, under which it has received no message. */
     /* The number of messages that the offsets have passed while `unmatched` was set. */
     int64_t skipped;
     int32_t queue_count;

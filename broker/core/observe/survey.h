@@ -35,6 +35,7 @@ void survey_put_members(struct survey *survey, const struct client_group *group)
  * follower. */
 void survey_mishaps(struct survey *survey);
 void survey_mistyped_topics(struct survey *survey);
+void survey_read_only_topics(struct survey *survey);
 void survey_consumers(struct survey *survey);
 void survey_dead_letters(struct survey *survey);
 /* Reports on transactions. It may need rows that are not in memory, so it must run within

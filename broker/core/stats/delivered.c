@@ -60,12 +60,19 @@ void delivered_last_minute(const struct broker *broker, struct slice group, stru
     *failed = rates_find(&broker->rates, RATE_GROUP_BACK_NUMS, both, &view) ? view.minute.sum : 0;
 }
 
-bool delivered_nothing(const struct broker *broker, struct slice group, struct slice topic)
+uint64_t delivered_total(const struct broker *broker, struct slice group, struct slice topic)
 {
     uint8_t key[PAIR_SIZE_MAX];
-    struct rate_view view;
-    return broker->rates.by_key.count < RATES_MAX &&
-           !rates_find(&broker->rates, RATE_GROUP_GET_NUMS, key_of(group, topic, key), &view);
+    return topic.size > NAME_MAX_SIZE
+               ? 0
+               : rates_total(&broker->rates, RATE_GROUP_GET_NUMS, key_of(group, topic, key));
+}
+
+bool delivered_nothing(const struct broker *broker, struct slice group, struct slice topic,
+                       uint64_t before)
+{
+    uint64_t total = delivered_total(broker, group, topic);
+    return total == 0 ? broker->rates.by_key.count < RATES_MAX : total == before;
 }
 
 bool delivered_topic_left(const struct broker *broker, struct slice group, struct slice topic)

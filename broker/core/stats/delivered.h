@@ -21,8 +21,12 @@ double delivered_per_second(const struct broker *broker, struct slice group, str
 void delivered_last_minute(const struct broker *broker, struct slice group, struct slice topic,
                            uint64_t *given, uint64_t *failed);
 
-/* Is it certain that this replica has given it none in the last day? */
-bool delivered_nothing(const struct broker *broker, struct slice group, struct slice topic);
+/* The messages of the topic that this replica has given the group. It restarts at 0 after a day
+ * without any. */
+uint64_t delivered_total(const struct broker *broker, struct slice group, struct slice topic);
+/* Is it certain that the group has got none in the last day, or since its total was `before`? */
+bool delivered_nothing(const struct broker *broker, struct slice group, struct slice topic,
+                       uint64_t before);
 
 /* Does the group run, and consume other topics now? What it left there is not waited for. */
 bool delivered_topic_left(const struct broker *broker, struct slice group, struct slice topic);

@@ -184,6 +184,12 @@ bool rates_find(const struct rates *rates, enum rate_kind kind, struct slice key
     return true;
 }
 
+uint64_t rates_total(const struct rates *rates, enum rate_kind kind, struct slice key)
+{
+    const struct rate *rate = find(rates, kind, key);
+    return rate == NULL ? 0 : rate->now.sum;
+}
+
 /* The total at a sample. Between those that a ring has kept, it is taken to have grown evenly. */
 static double total_at(const struct rates *rates, const struct rate *rate,
                        const struct sample *ring, uint64_t size, uint64_t step, uint64_t number)

@@ -81,6 +81,9 @@ void rates_add(struct rates *rates, enum rate_kind kind, struct slice key, uint6
 bool rates_find(const struct rates *rates, enum rate_kind kind, struct slice key,
                 struct rate_view *view);
 
+/* All that was counted up to now, or 0 if nothing was in the last day. */
+uint64_t rates_total(const struct rates *rates, enum rate_kind kind, struct slice key);
+
 /* Zeros if nothing of it was counted. */
 void rates_trend(const struct rates *rates, enum rate_kind kind, struct slice key,
                  enum rate_span span, struct rate_trend *trend);

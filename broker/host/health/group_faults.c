@@ -3,6 +3,7 @@
 #include "broker/host/rules/slow_disk.h"
 #include "common/base/health.h"
 #include "common/remoting/json_text.h"
+#include "common/remoting/names.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -163,6 +164,8 @@ void group_describe_faults(const struct group_host *host, struct json_writer *js
     }
     json_member_bool(json, "diskHangs", group_disk_hangs(host));
     json_member_bool(json, "diskSlow", host->faults.disk.slow);
+    json_member_bool(json, "sendsForbidden",
+                     (live_route_permission(&host->broker.live) & PERM_WRITE) == 0);
     json_member_bool(json, "retentionPaused", live_retention_paused(&host->broker.live));
     json_member_bool(json, "retentionBlocked", host->broker.retention.blocked);
     if (host->broker.retention.blocked && host->broker.retention.freeing_age_ms != 0) {

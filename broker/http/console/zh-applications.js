@@ -19,7 +19,7 @@ export const APPLICATION_FINDINGS = {
     "检查应用是否反复崩溃重启，或是否为每个任务新建消费者。"],
   "consumers-offline": [
     "{topics} 至少有 {messages} 条消息等待消费者组 {group} 消费，但该组没有消费者连接到 {brokers}",
-    "启动其消费者。若该组已不再使用，运行 `raftmq group delete {group}`。"],
+    "启动其消费者。若它们正在运行，请检查其凭据和网络。仅当该组已不再使用时，才运行 `raftmq group delete {group}`。"],
   "consumers-idle": [
     "消费者组 {group} 有 {consumers} 个消费者，而主题 {topic} 只有 {queueCount} 个队列，部分消费者收不到该主题的消息[；客户端：{clients}]",
     "为主题增加队列，或减少消费者。"],
@@ -59,6 +59,9 @@ export const APPLICATION_FINDINGS = {
   "topic-missing": [
     "客户端请求的主题 {topic} 不存在[；消费者组：{groups}][；客户端：{clients}]",
     "更正名称或命名空间，或运行 `raftmq topic create {topic}`。客户端在重启之前，会一直请求已删除的主题。"],
+  "topic-read-only": [
+    "主题 {topic} 在 {brokers} 上不接受发送；找不到其他队列的生产者会报 `No route info`",
+    "若非有意如此，请对每个 Broker 组运行 `raftmq topic create {topic} -p 6 -b BROKER`。"],
   "topic-mistyped": [
     "一次发送自动创建了主题 {topic}，它无人消费，且名称与 {similar} 相近[；客户端：{clients}]",
     "更正生产者的主题名，重新发送滞留在其中的消息，然后运行 `raftmq topic delete {topic}`。设置 autoCreateTopicEnable=false 后，此类发送会失败。"],

@@ -4,7 +4,7 @@
 export const CLUSTER_FINDINGS = {
   "node-down": [
     "节点 {node}（{host}）已停止[，始于 {sinceTime}][，其 NameServer 也已停止{nameserver}][；缺少它，{awaited} 无法启动][；{stopped} 没有 Leader][；再有一个节点故障，{fragile} 就会停止][；其 Broker 组还能承受的故障数：{tolerated}]",
-    "启动或重启该节点，或检查其地址和防火墙。[如果它已永久丢失，请运行 `raftmq node decommission {node}`。{formed}][仅当多数节点已永久丢失时，才先对 {stopped} 运行 `raftmq broker-group unsafe-recover`。]"],
+    "启动或重启该节点，或检查其地址和防火墙。[如果它已永久丢失，请先添加替代节点，再运行 `raftmq node decommission {node}`。{formed}][仅当多数节点已永久丢失时，才先对 {stopped} 运行 `raftmq broker-group unsafe-recover`。]"],
   "node-absent": [
     "节点 {node}（{host}）[尚未加入{invited}][没有向集群记录汇报{joined}]",
     "启动它，或用 `raftmq node decommission {node}` 将其移除。"],
@@ -137,6 +137,9 @@ export const CLUSTER_FINDINGS = {
   "retention-blocked": [
     "{groups}：保留期清理受阻，磁盘将持续增长",
     "增加磁盘空间[，或设置 fileReservedTimeMs={freeingAge}ms 并重新加载，这会删除所有早于 {freeingMs} 的消息]。"],
+  "sends-forbidden": [
+    "{groups}：brokerPermission 或 routePermission 禁止发送，生产者在那里找不到队列",
+    "除非迁移需要如此，请运行 `raftmq config set brokerPermission=6 routePermission=6`。"],
   "retention-paused": [
     "{groups}：保留期清理已暂停，磁盘将持续增长",
     "用 `raftmq config set retentionPaused=false` 恢复。"],

@@ -30,6 +30,7 @@
     X(CONSUMING_DISABLED, "consuming-disabled")                                                    \
     X(GROUP_MISSING, "consumer-group-missing")                                                     \
     X(TOPIC_MISSING, "topic-missing")                                                              \
+    X(TOPIC_READ_ONLY, "topic-read-only")                                                          \
     X(TOPIC_MISTYPED, "topic-mistyped")                                                            \
     X(MESSAGE_TOO_LARGE, "message-too-large")                                                      \
     X(MESSAGE_INVALID, "message-invalid")                                                          \
