@@ -35,6 +35,13 @@ static void start(struct replica_disk *disk, uv_work_t *work, uv_work_cb run,
     loop_work(disk->loop, disk->seat, WORK_ORDINARY, work, run, after);
 }
 
+static void start_background(struct replica_disk *disk, uv_work_t *work, uv_work_cb run,
+                             uv_after_work_cb after)
+{
+    disk->under_way++;
+    loop_work(disk->loop, disk->seat, WORK_BACKGROUND, work, run, after);
+}
+
 static void start_last_mark(struct replica_disk *disk);
 
 static void done(struct replica_disk *disk)
@@ -234,7 +241,7 @@ void replica_disk_pump(struct replica_disk *disk)
     start_reads(disk);
     if (disk->reads == 0 && log_scrub_begin(&disk->scrub, now_ms, &disk->scrub_load)) {
         disk->reads++;
-        start(disk, &disk->scrub_work, run_scrub, after_scrub);
+        start_background(disk, &disk->scrub_work, run_scrub, after_scrub);
     }
 }
 
@@ -277,7 +284,7 @@ static void start_read(struct replica_disk *disk, struct replica_read *read)
     }
     read->work.data = job;
     disk->reads++;
-    start(disk, &read->work, run_read, after_read);
+    start_background(disk, &read->work, run_read, after_read);
 }
 
 static void start_reads(struct replica_disk *disk)

@@ -48,6 +48,8 @@ struct group_host *group_host_start(const struct group_start *start)
     host->thread.stop.data = host;
     uv_unref((uv_handle_t *)&host->thread.stop); // The loop ends when all else is closed.
     host->seat = loop_seat_new(machinery_pool(host->machinery), &host->loop);
+    host->budget = machinery_disk_budget(host->machinery, host->directory);
+    loop_seat_set_budget(host->seat, host->budget);
     node_caller_init(&host->node_caller, machinery_calls(host->machinery), host->seat);
     start_thread(host, thread_main);
     return host;
@@ -128,6 +130,7 @@ static void init_data(struct group_host *host)
         .tls = &host->tls.node,
         .client_tls = host->tls.accepted,
         .client_tls_only = host->tls.only,
+        .pacer = disk_budget_pacer(host->budget),
         .settings = host->settings,
         .group = host->group,
         .directory = host->directory,

@@ -70,6 +70,7 @@ struct group_host {
 
     uv_loop_t loop; /* Everything below belongs to the loop's thread. */
     struct loop_seat *seat;
+    struct disk_budget *budget; /* Shared with the other groups on its disk. */
     struct ticks ticks;
     struct turns turns;
     enum stopping stopping;

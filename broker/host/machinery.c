@@ -6,10 +6,19 @@
 #include "raft-glue/net/shared_links.h"
 
 #include <stdlib.h>
+#include <sys/statvfs.h>
+
+struct disk {
+    struct list link;
+    unsigned long file_system;
+    struct disk_budget *budget;
+};
 
 struct machinery {
     struct loop_pool *pool;
     uv_sem_t ended;
+    const char *store_path;
+    struct list disks;
 
     uv_loop_t loop; /* The loop that runs the shared connections. */
     struct loop_seat *seat;
@@ -39,6 +48,8 @@ enum status machinery_start(const struct settings *settings, const struct log *l
 {
     struct machinery *machinery = *out = mem_zalloc(sizeof *machinery);
     machinery->random = random_system();
+    machinery->store_path = settings->store_path.text;
+    list_init(&machinery->disks);
     enum status status = group_tls_open(&machinery->tls, settings, log);
     machinery->pool = loop_pool_new(uv_available_parallelism());
     ASSERT(uv_sem_init(&machinery->ended, 0) == 0);
@@ -69,6 +80,11 @@ void machinery_stop(struct machinery *machinery)
     uv_run(&machinery->loop, UV_RUN_DEFAULT);
     ASSERT(uv_loop_close(&machinery->loop) == 0);
     loop_pool_free(machinery->pool);
+    for (struct list *link; (link = list_pop(&machinery->disks)) != NULL;) {
+        struct disk *disk = CONTAINER_OF(link, struct disk, link);
+        disk_budget_free(disk->budget);
+        free(disk);
+    }
     shared_links_free(machinery->links);
     node_calls_free(machinery->calls);
     group_tls_close(&machinery->tls);
@@ -89,4 +105,23 @@ struct shared_links *machinery_links(const struct machinery *machinery)
 struct node_calls *machinery_calls(const struct machinery *machinery)
 {
     return machinery->calls;
+}
+
+struct disk_budget *machinery_disk_budget(struct machinery *machinery, const char *directory)
+{
+    struct statvfs found = {0};
+    if (statvfs(directory, &found) != 0) {
+        (void)statvfs(machinery->store_path, &found); // The directory will be created there.
+    }
+    LIST_FOREACH(at, &machinery->disks)
+    {
+        const struct disk *known = CONTAINER_OF(at, struct disk, link);
+        if (known->file_system == found.f_fsid) {
+            return known->budget;
+        }
+    }
+    struct disk *disk = mem_alloc(sizeof *disk);
+    *disk = (struct disk){.file_system = found.f_fsid, .budget = disk_budget_new()};
+    list_append(&machinery->disks, &disk->link);
+    return disk->budget;
 }

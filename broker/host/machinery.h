@@ -5,6 +5,7 @@
 #define BROKER_HOST_MACHINERY_H
 
 #include "broker/core/config/settings.h"
+#include "common/loops/disk_budget.h"
 #include "common/loops/loop_pool.h"
 
 struct machinery;
@@ -22,5 +23,9 @@ void machinery_stop(struct machinery *machinery);
 struct loop_pool *machinery_pool(const struct machinery *machinery);
 struct shared_links *machinery_links(const struct machinery *machinery);
 struct node_calls *machinery_calls(const struct machinery *machinery);
+
+/* The budget for background I/O on the file system of a group's directory, valid until
+ * machinery_stop(). Only the thread that starts the groups may call it. */
+struct disk_budget *machinery_disk_budget(struct machinery *machinery, const char *directory);
 
 #endif

@@ -264,6 +264,9 @@ struct kv_batch *machine_checkpoint_begin(struct machine *machine)
     struct kv_batch *batch = machine->deletes;
     machine->deletes = kv_batch_new();
     kv_batch_reserve(batch, machine->dirty_size);
+    if (machine->feature_level >= FEATURE_LEVEL_5) {
+        kv_set_bulk_prefix(machine->kv, KEY_PACK_PART);
+    }
     STATE_RAISE(checkpoint, machine, batch);
     paged_checkpoint(machine->paged, batch);
     feature_level_checkpoint(machine, batch);

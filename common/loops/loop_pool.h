@@ -13,6 +13,7 @@
 
 #include <uv.h>
 
+struct disk_budget;
 struct loop_pool;
 struct loop_seat;
 
@@ -40,6 +41,8 @@ void loop_seat_free(struct loop_seat *seat);
 
 enum loop_work_kind {
     WORK_ORDINARY, /* Work such as a read, which may wait for other work. */
+    /* Disk I/O that no send waits for, such as a read of a backlog. It spends the disk's budget. */
+    WORK_BACKGROUND,
     /* Work that keeps a core busy, like a checkpoint. It gets at most half of the cores. */
     WORK_BULK,
     /* Work that may hang for long, so it neither waits for other work nor delays it. */
@@ -51,6 +54,10 @@ enum loop_work_kind {
      * While the pool has few loops per core, such a loop keeps a thread to itself. */
     WORK_LARGE_SYNC,
 };
+
+/* Has the loop's WORK_SYNC steer this budget, and its WORK_BACKGROUND spend it. Call it before any
+ * work. The budget must outlive the seat. */
+void loop_seat_set_budget(struct loop_seat *seat, struct disk_budget *budget);
 
 /* Like uv_queue_work(), which it calls if `seat` is NULL. */
 void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind, uv_work_t *work,

@@ -30,6 +30,7 @@ struct loop_seat {
     uv_loop_t *loop;
     void (*on_end)(void *context);
     void *context;
+    struct disk_budget *budget; /* May be NULL. */
 
     /* The members from here to `turn_ns` are guarded by the pool's lock. */
     enum seat_state state;

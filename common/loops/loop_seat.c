@@ -2,6 +2,7 @@
  * work to other threads. */
 #include "common/base/buf.h"
 #include "common/base/check.h"
+#include "common/loops/disk_budget.h"
 #include "common/loops/loop_pool_internal.h"
 
 #include <stdlib.h>
@@ -12,6 +13,7 @@ struct work {
     struct work_job job;
     struct loop_mail result;
     struct loop_seat *seat;
+    enum loop_work_kind kind;
     uv_work_t *request;
     uv_work_cb run;
     uv_after_work_cb after;
@@ -178,11 +180,32 @@ static void deliver_result(struct loop_mail *mail)
     work.after(work.request, 0);
 }
 
+void loop_seat_set_budget(struct loop_seat *seat, struct disk_budget *budget)
+{
+    ASSERT(seat->works == 0);
+    seat->budget = budget;
+}
+
+static void run_within_budget(const struct work *work)
+{
+    struct disk_budget *budget = work->seat->budget;
+    if (work->kind == WORK_SYNC && budget != NULL) {
+        uint64_t began_ns = uv_hrtime();
+        work->run(work->request);
+        disk_budget_note_sync(budget, began_ns);
+        return;
+    }
+    struct io_pacer *pacer = work->kind == WORK_BACKGROUND ? disk_budget_pacer(budget) : NULL;
+    uint64_t began = io_pacer_begin(pacer);
+    work->run(work->request);
+    io_pacer_end(pacer, began);
+}
+
 /* Runs blocking work and posts its result to the loop. Returns with the pool's lock held; true if
  * the seat has become ready to run. */
 static bool run_and_post(struct work *work)
 {
-    work->run(work->request);
+    run_within_budget(work);
     uv_mutex_lock(&work->seat->pool->lock);
     return post(work->seat, &work->result);
 }
@@ -205,11 +228,10 @@ void seat_sync(struct work_job *sync)
 void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind, uv_work_t *work,
                uv_work_cb run, uv_after_work_cb after)
 {
-    static const enum work_lane lanes[] = {[WORK_ORDINARY] = LANE_ORDINARY,
-                                           [WORK_BULK] = LANE_BULK,
-                                           [WORK_UNQUEUED] = LANE_UNQUEUED,
-                                           [WORK_SYNC] = LANE_UNQUEUED,
-                                           [WORK_LARGE_SYNC] = LANE_UNQUEUED};
+    static const enum work_lane lanes[] = {
+        [WORK_ORDINARY] = LANE_ORDINARY, [WORK_BACKGROUND] = LANE_BACKGROUND,
+        [WORK_BULK] = LANE_BULK,         [WORK_UNQUEUED] = LANE_UNQUEUED,
+        [WORK_SYNC] = LANE_UNQUEUED,     [WORK_LARGE_SYNC] = LANE_UNQUEUED};
     if (seat == NULL) {
         ASSERT(uv_queue_work(loop, work, run, after) == 0);
         return;
@@ -220,6 +242,7 @@ void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind
         .job = {.run = run_elsewhere, .lane = lanes[kind]},
         .result = {.deliver = deliver_result},
         .seat = seat,
+        .kind = kind,
         .request = work,
         .run = run,
         .after = after,

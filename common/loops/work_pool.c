@@ -44,6 +44,7 @@ struct work_pool *work_pool_new(size_t cores)
     pool->lanes[LANE_UNQUEUED].width = SIZE_MAX;
     // Wide, since these jobs mostly wait for a disk.
     pool->lanes[LANE_ORDINARY].width = 8 + 4 * cores;
+    pool->lanes[LANE_BACKGROUND].width = pool->lanes[LANE_ORDINARY].width;
     pool->lanes[LANE_BULK].width = (cores + 1) / 2;
     for (size_t i = 0; i < WORK_LANES; i++) {
         list_init(&pool->lanes[i].waiting);

@@ -19,7 +19,7 @@ enum {
     THREAD_IDLE_MS = LIMITS_PICK(5000, 1000),
 };
 
-enum work_lane { LANE_UNQUEUED, LANE_ORDINARY, LANE_BULK, WORK_LANES };
+enum work_lane { LANE_UNQUEUED, LANE_ORDINARY, LANE_BACKGROUND, LANE_BULK, WORK_LANES };
 
 struct work_job {
     struct list link;

@@ -23,6 +23,18 @@ void kv_set_cache_size(struct kv *kv, size_t size)
     }
 }
 
+void kv_set_pacer(struct kv *kv, struct io_pacer *pacer)
+{
+    if (kv->kind->set_pacer != NULL) {
+        kv->kind->set_pacer(kv, pacer);
+    }
+}
+
+void kv_set_bulk_prefix(struct kv *kv, uint8_t prefix)
+{
+    kv->bulk_prefix = prefix;
+}
+
 void kv_close(struct kv *kv)
 {
     if (kv != NULL) {

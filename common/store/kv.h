@@ -10,6 +10,7 @@
 #define COMMON_STORE_KV_H
 
 #include "common/base/buf.h"
+#include "common/base/io_pacer.h"
 #include "common/base/status.h"
 
 struct kv;
@@ -35,6 +36,17 @@ void kv_close(struct kv *kv);
 
 /* Change the bound of the block cache, in bytes. Write buffers keep their size. */
 void kv_set_cache_size(struct kv *kv, size_t size);
+
+/* Has the store's flushes and compactions write through the pacer, which must outlive every store
+ * on the same file system. */
+void kv_set_pacer(struct kv *kv, struct io_pacer *pacer);
+
+enum { KV_BULK_SIZE_MIN = 64 * 1024 };
+
+/* Declares that rows whose key begins with this byte are bulk: they never change, and neighbours
+ * are deleted together. Those of at least KV_BULK_SIZE_MIN bytes then reach the disk only once, in
+ * files that need feature level 5. It lasts until the store is closed. Not during a write. */
+void kv_set_bulk_prefix(struct kv *kv, uint8_t prefix);
 
 /* Was anything of it found damaged since it was opened? Any thread. */
 bool kv_damaged(const struct kv *kv);

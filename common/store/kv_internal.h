@@ -16,7 +16,8 @@ struct kv_kind {
     /* NULL if the kind has no cache to get past. */
     enum status (*verify)(struct kv *kv, struct kv_cursor *cursor, size_t size);
     void (*condemn)(struct kv *kv);
-    void (*set_cache_size)(struct kv *kv, size_t size); /* NULL if it has no cache. */
+    void (*set_cache_size)(struct kv *kv, size_t size);       /* NULL if it has no cache. */
+    void (*set_pacer)(struct kv *kv, struct io_pacer *pacer); /* NULL if it has no disk. */
     struct kv_iterator *(*iterate)(struct kv *kv, struct slice from, struct slice to);
     struct kv_iterator *(*iterate_frozen)(struct kv *kv, struct slice from, struct slice to);
     bool (*iterator_next)(struct kv_iterator *iterator, struct slice *key, struct slice *value);
@@ -27,7 +28,8 @@ struct kv_kind {
 struct kv {
     const struct kv_kind *kind;
     atomic_bool damaged;
-    bool replaceable; /* Loop thread. */
+    bool replaceable;    /* Loop thread. */
+    uint8_t bulk_prefix; /* 0: there are no bulk rows. */
 };
 
 struct kv_iterator {

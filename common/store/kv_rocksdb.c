@@ -8,7 +8,9 @@
 #include "common/store/info_log_place.h"
 #include "common/store/kv_internal.h"
 #include "common/store/kv_rocksdb_append.h"
+#include "common/store/kv_rocksdb_bulk.h"
 #include "common/store/kv_rocksdb_once.h"
+#include "common/store/kv_rocksdb_pace.h"
 
 #include <rocksdb/c.h>
 
@@ -31,7 +33,7 @@ enum {
     BLOCK_SIZE = 16 * 1024, /* Values are packed rows of some KiB. */
     LARGE_BATCH_SIZE = 256 * 1024,
     BACKGROUND_JOBS = 2,
-    SYNC_EVERY = 1024 * 1024,
+    SYNC_EVERY = 2 * PACE_PIECE_SIZE,
     /* RocksDB aborts at the second write to its info log that finds the disk full. At this level
      * it writes only while it opens a store or a family. RocksDB 9 rejects any higher one. */
     INFO_LOG_LEVEL_HEADER = 5,
@@ -51,6 +53,8 @@ struct rocks {
     char *condemned; /* The path of a file of ours, which is there if the store is. */
     rocksdb_t *db;   /* Belongs to `once`. */
     struct once_family once;
+    struct bulk_rows bulk;
+    struct paced_store paced;
     size_t buffer_size; /* Of a memtable, which RocksDB flushes by itself when it is full. */
     uint64_t errors;    /* Of RocksDB's background jobs, when no flush was last outstanding. */
     unsigned baseless_failures; /* Writes in a row that it rejected for space that is there. */
@@ -98,7 +102,8 @@ static enum status status_of(char *error)
         bool full = strstr(error, "No space left on device") != NULL ||
                     strstr(error, "Disk quota exceeded") != NULL;
         bool corrupt = strncmp(error, "Corruption", strlen("Corruption")) == 0 ||
-                       strstr(error, "does not match") != NULL || is_unreadable(error);
+                       strstr(error, "does not match") != NULL || is_unreadable(error) ||
+                       strstr(error, ".blob: No such file") != NULL;
         status = locked    ? STATUS_LOCKED
                  : full    ? STATUS_DISK_FULL
                  : corrupt ? STATUS_CORRUPT
@@ -156,6 +161,7 @@ static void options_set(struct rocks *rocks, size_t cache_size)
     rocksdb_options_set_keep_log_file_num(options, 1);
     rocksdb_options_set_stats_dump_period_sec(options, 0);
     rocksdb_options_set_stats_persist_period_sec(options, 0);
+    bulk_set_options(options);
     once_init(&rocks->once, options, buffer_size);
 
     rocks->read = rocksdb_readoptions_create();
@@ -170,10 +176,17 @@ static void rocks_set_cache_size(struct kv *kv, size_t size)
     rocksdb_cache_set_capacity(((struct rocks *)kv)->cache, size);
 }
 
+static void rocks_set_pacer(struct kv *kv, struct io_pacer *pacer)
+{
+    struct rocks *rocks = (struct rocks *)kv;
+    pace_begin(&rocks->paced, rocks->path, pacer);
+}
+
 static void rocks_close(struct kv *kv)
 {
     struct rocks *rocks = (struct rocks *)kv;
     once_close(&rocks->once);
+    pace_end(&rocks->paced);
     rocksdb_flushoptions_destroy(rocks->flush);
     rocksdb_writeoptions_destroy(rocks->write);
     rocksdb_readoptions_destroy(rocks->read);
@@ -367,7 +380,14 @@ static enum status await_flush(struct rocks *rocks)
     return write_status_of(rocks, failure);
 }
 
-/* Creates the family of write-once rows if the batch has the first of them. */
+/* A change of options writes to the manifest, which must not be the first to find the disk full. */
+static bool may_change_options(const struct rocks *rocks)
+{
+    return !lacks_space_for(rocks, WRITE_BUFFER_SIZE);
+}
+
+/* Creates the family of write-once rows if the batch has the first of them, and turns on blob files
+ * if it has bulk rows. */
 static enum status prepare_for(struct rocks *rocks, const struct kv_batch *batch)
 {
     size_t at = 0;
@@ -380,6 +400,9 @@ static enum status prepare_for(struct rocks *rocks, const struct kv_batch *batch
             }
             once_prepare(&rocks->once, rocks->path, &failure);
         }
+    }
+    if (failure == NULL && may_change_options(rocks)) {
+        bulk_before_write(&rocks->bulk, rocks->db, rocks->kv.bulk_prefix, batch, &failure);
     }
     return failure == NULL ? STATUS_OK : write_status_of(rocks, failure);
 }
@@ -468,6 +491,9 @@ static enum status rocks_flush(struct kv *kv)
     }
     if (failure == NULL) {
         once_reclaim(&rocks->once, &failure);
+    }
+    if (failure == NULL && may_change_options(rocks)) {
+        bulk_after_flush(&rocks->bulk, rocks->db, kv->bulk_prefix, &failure);
     }
     return write_status_of(rocks, failure);
 }
@@ -630,6 +656,7 @@ static enum status rocks_verify(struct kv *kv, struct kv_cursor *cursor, size_t 
 static const struct kv_kind rocks_kind = {
     .close = rocks_close,
     .set_cache_size = rocks_set_cache_size,
+    .set_pacer = rocks_set_pacer,
     .get = rocks_get,
     .write = rocks_write,
     .flush = rocks_flush,

@@ -108,7 +108,9 @@ enum status fetch_write_log(struct fetch *fetch)
     enum status status = STATUS_OK;
     while (status == STATUS_OK && segment_log_wants_write(fetch->log)) {
         struct log_write *write = segment_log_write_begin(fetch->log);
+        uint64_t began = io_pacer_begin(fetch->options->pacer);
         status = log_write_run(write);
+        io_pacer_end(fetch->options->pacer, began);
         if (status != STATUS_OK) {
             segment_log_write_abandon(fetch->log, write);
             segment_log_close(fetch->log);

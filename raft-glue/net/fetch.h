@@ -11,6 +11,7 @@
 #define RAFT_GLUE_NET_FETCH_H
 
 #include "common/base/clock.h"
+#include "common/base/io_pacer.h"
 #include "common/base/log.h"
 #include "raft-glue/fetch_image.h"
 #include "raft-glue/net/fetch_client.h"
@@ -24,6 +25,7 @@ struct fetch_options {
     const struct log *log;
     struct node_tls *tls; /* NULL: there is no cluster key. */
     const struct clock *clock;
+    struct io_pacer *pacer;     /* For the writes of the log; may be NULL. */
     struct directory directory; /* Of the log to be: empty, or what an interrupted copy left. */
     uint32_t segment_size;
     struct slice cluster;

@@ -253,7 +253,7 @@ static void start_work(struct fetch_session *session)
     session->in_pool = true;
     session->work.data = session;
     const struct fetch_server_options *options = &session->server->options;
-    loop_work(options->loop, options->seat, WORK_ORDINARY, &session->work, run, after_run);
+    loop_work(options->loop, options->seat, WORK_BACKGROUND, &session->work, run, after_run);
 }
 
 /* ---- Requests ---- */

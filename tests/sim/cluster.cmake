@@ -65,7 +65,7 @@ file(GLOB_RECURSE SIM_PRODUCT_SOURCES CONFIGURE_DEPENDS
      ${CMAKE_SOURCE_DIR}/common/archive/*.c ${CMAKE_SOURCE_DIR}/admin/agent/*.c
      ${CMAKE_SOURCE_DIR}/nameserver/*.c ${CMAKE_SOURCE_DIR}/client/*.c)
 list(FILTER SIM_PRODUCT_SOURCES EXCLUDE
-     REGEX "/(nameserver/main|nameserver/monitor|huge_page|poller_epoll|socket_copy|net/tls|kv_rocksdb|directory_posix|host/storage/tree)\\.c$")
+     REGEX "/(nameserver/main|nameserver/monitor|huge_page|poller_epoll|socket_copy|net/tls|kv_rocksdb|kv_rocksdb_pace|directory_posix|host/storage/tree)\\.c$")
 list(FILTER SIM_PRODUCT_SOURCES EXCLUDE REGEX "/common/archive/(back_ends|directory_store|s3_.*)\\.c$")
 list(FILTER SIM_PRODUCT_SOURCES EXCLUDE REGEX "/admin/agent/(grpc_.*|metrics)\\.c$")
 # raftmq_simulated_product(NAME): the product, with the limits of limits.h that suit a simulator.

@@ -167,6 +167,7 @@ void group_describe_faults(const struct group_host *host, struct json_writer *js
     json_member_bool(json, "sendsForbidden",
                      (live_route_permission(&host->broker.live) & PERM_WRITE) == 0);
     json_member_bool(json, "retentionPaused", live_retention_paused(&host->broker.live));
+    json_member_int(json, "backgroundWaitMs", (int64_t)disk_budget_waited_ms(host->budget));
     json_member_bool(json, "retentionBlocked", host->broker.retention.blocked);
     if (host->broker.retention.blocked && host->broker.retention.freeing_age_ms != 0) {
         json_member_int(json, "freeingAgeMs", (int64_t)host->broker.retention.freeing_age_ms);

@@ -52,6 +52,7 @@ enum status group_open_store(struct group_host *host)
     if (status != STATUS_OK) {
         return group_data_fail(&host->data, "cannot open the state machine's store", status, error);
     }
+    kv_set_pacer(host->kv, host->data.pacer);
     const struct machine_events events = broker_machine_events(&host->broker);
     status = machine_open(host->kv, &events, &host->machine, &error);
     if (status != STATUS_OK) {

@@ -95,6 +95,11 @@ bool apply_gate_admits(void *context, struct slice payload)
 void apply_gate_tick(struct group_host *host)
 {
     host->apply_gate.closed_ms += host->apply_gate.state == GATE_OPEN ? 0 : BROKER_TICK_MS;
+    // Sends would soon wait for this checkpoint, or for the space that it frees.
+    bool lags = host->checkpointer.busy && machine_dirty_size(host->machine) >= DIRTY_SIZE_MAX / 2;
+    if (lags || host->checkpointer.short_of_space) {
+        disk_budget_hurry(host->budget);
+    }
 }
 
 bool apply_gate_awaits_checkpoint(const struct group_host *host)

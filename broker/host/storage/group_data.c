@@ -129,6 +129,7 @@ enum status group_data_run_copy(struct group_data *data, struct fetch_options *o
     group_data_path(data, options->keep_log ? "log" : "copy/log", log_path);
     group_data_path(data, "copy/store", store_path);
     struct store_sink sink = {.path = store_path, .cache_size = data->group->store_cache_size};
+    options->pacer = data->pacer;
     options->sink = store_image_sink(&sink);
     enum status status = directory_posix_open(log_path, &options->directory);
     if (status == STATUS_OK) {

@@ -26,6 +26,7 @@ struct group_data {
     struct node_tls *tls;   /* NULL: there is no cluster key. */
     struct tls *client_tls; /* For the client port; may be NULL. */
     bool client_tls_only;
+    struct io_pacer *pacer; /* Of background I/O on the group's disk; may be NULL. */
     const struct settings *settings;
     const struct group_settings *group;
     const char *directory; /* <storePathRootDir>/<group> */

@@ -105,7 +105,7 @@ static void after_verify(uv_work_t *work, int status)
 static void start(struct group_host *host, uv_work_cb run, uv_after_work_cb after)
 {
     host->scrub.busy = true;
-    loop_work(&host->loop, host->seat, WORK_ORDINARY, &host->scrub.work, run, after);
+    loop_work(&host->loop, host->seat, WORK_BACKGROUND, &host->scrub.work, run, after);
 }
 
 bool store_scrub_needs_tick(const struct group_host *host, uint64_t at_ms)

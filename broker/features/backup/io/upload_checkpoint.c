@@ -19,11 +19,14 @@ static enum status put_image(struct task *task, struct archive *archive, struct 
 {
     struct checkpoint_upload *upload = &task->uploader->checkpoint;
     struct checkpoint_object *object = &upload->object;
+    struct io_pacer *pacer = task->uploader->host->data.pacer;
     struct buf part = {0};
     enum status status = STATUS_OK;
     for (bool end = false; status == STATUS_OK && !end;) {
         buf_clear(&part);
+        uint64_t began = io_pacer_begin(pacer);
         status = upload->source.read(upload->image, &part, IMAGE_PART_SIZE, &end);
+        io_pacer_end(pacer, began);
         if (status != STATUS_OK) {
             status = object_fail(call, status, "cannot read the local store for a checkpoint");
             break;
