@@ -17,8 +17,13 @@ void *mem_alloc(size_t size)
 
 void *mem_zalloc(size_t size)
 {
+    enum { THREAD_CACHED_MAX = 1024 };
+    if (size > THREAD_CACHED_MAX) {
+        return memset(mem_alloc(size), 0, size);
+    }
+    // The compiler would turn memset() into calloc(), which glibc serves under its arena's lock.
     void *memory = mem_alloc(size);
-    memset(memory, 0, size);
+    explicit_bzero(memory, size);
     return memory;
 }
 

@@ -102,7 +102,9 @@ enum status log_stage_flush(struct log_stage *stage, const struct directory *dir
     if (stage->start + size > stage->written) {
         stage->written = stage->start + size;
     }
-    memmove(stage->bytes, stage->bytes + stage->size - kept, kept);
+    if (kept < stage->size) {
+        memcpy(stage->bytes, stage->bytes + stage->size - kept, kept);
+    }
     stage->start += stage->size - kept;
     stage->size = kept;
     return status;

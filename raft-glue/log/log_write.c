@@ -29,11 +29,11 @@ struct log_write {
     struct log_mark change_mark; // To be stored behind the records; index 0: none.
     uint64_t recycle_from;
     uint64_t recycle_until;
-    struct log_record **records;
     size_t record_count;
     size_t done_count;     // Of them written; less than all if there was no room for the rest.
     uint64_t dirty_before; // The log's dirty_end before them.
     uint64_t last_index;   // Lowered if the entries are truncated meanwhile.
+    struct log_record *records[];
 };
 
 /* The newest membership change that no write was given yet; 0: none. The mark must cover a change
@@ -68,7 +68,9 @@ uint64_t segment_log_waiting(const struct segment_log *log)
 struct log_write *segment_log_write_begin(struct segment_log *log)
 {
     ASSERT(segment_log_wants_write(log));
-    struct log_write *write = mem_zalloc(sizeof *write);
+    uint64_t first = log->handed_index + 1;
+    size_t most = (size_t)(log->entries.next_index - first);
+    struct log_write *write = mem_zalloc(sizeof *write + most * sizeof(struct log_record *));
     write->writer = &log->writer;
     write->yields = log->yields;
     log->yield_due = false;
@@ -94,9 +96,6 @@ struct log_write *segment_log_write_begin(struct segment_log *log)
     write->dirty_before = log->dirty_end;
     write->patch = log->patch;
     log->patch = NULL;
-    uint64_t first = log->handed_index + 1;
-    size_t most = (size_t)(log->entries.next_index - first);
-    write->records = mem_alloc((most + 1) * sizeof(void *));
     size_t bytes = 0;
     for (uint64_t i = first; i < log->entries.next_index && bytes < WRITE_BYTES_MAX; i++) {
         struct log_record *record = segment_log_cached(log, i);
@@ -125,7 +124,6 @@ static void write_free(struct segment_log *log, struct log_write *write)
     for (size_t i = 0; i < write->record_count; i++) {
         log_record_release(write->records[i]);
     }
-    free(write->records);
     free(write);
 }
 

@@ -33,7 +33,7 @@ struct link_write {
     uint8_t header[WIRE_HEADER_SIZE];
     struct block *block; /* Loaded frames, or NULL. */
     unsigned record_count;
-    struct log_record **records;
+    struct log_record *records[];
 };
 
 void link_drop_pending(struct link *link)
@@ -55,7 +55,6 @@ static void write_free(struct link_write *write)
     for (unsigned i = 0; i < write->record_count; i++) {
         log_record_release(write->records[i]);
     }
-    free(write->records);
     block_release(write->block);
     free(write);
 }
@@ -187,12 +186,11 @@ static void send_from_memory(struct link *link, const struct replica_outbound *o
 {
     const struct raft_message *message = &outbound->message;
     unsigned entries = message->type == RAFT_APPEND_ENTRIES ? message->append_entries.n_entries : 0;
-    struct link_write *write = mem_zalloc(sizeof *write);
+    struct link_write *write = mem_zalloc(sizeof *write + entries * sizeof(struct log_record *));
     uv_buf_t bufs[1 + WIRE_ENTRIES_MAX * BUFS_PER_ENTRY];
     unsigned count = 1;
     size_t body_size = 0;
     if (entries > 0) {
-        write->records = mem_alloc(entries * sizeof(void *));
         note_written(link, &message->append_entries);
     }
     for (unsigned i = 0; i < entries; i++) {
@@ -359,6 +357,10 @@ void link_send(struct link *link, const struct replica_outbound *outbound)
     if (link->state != LINK_OPEN || (empty && queued) ||
         link->writing_bytes > LINK_QUEUE_BYTES_MAX ||
         link->writing_count + link->pending_count >= LINK_QUEUE_MESSAGES_MAX) {
+        return;
+    }
+    if (link->pending_count == 0 && message->type != RAFT_APPEND_ENTRIES) {
+        send_from_memory(link, outbound);
         return;
     }
     struct pending_message *pending = mem_alloc(sizeof *pending);
