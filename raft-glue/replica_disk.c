@@ -76,14 +76,29 @@ static void after_job(uv_work_t *work, int status)
     done(disk);
 }
 
+/* A leader whose only uncommitted entry is this one can acknowledge and deliver nothing new until
+ * it is written. Only the readers of a backlog would have to wait for no reason. */
+static enum loop_work_kind kind_of_write(const struct replica_disk *disk, uint64_t size)
+{
+    enum {
+        SMALL_WRITE_MAX = LIMITS_PICK(64, 4) * 1024,
+        BACKLOG_MEMORY_MS = 100,
+    };
+    if (size > SMALL_WRITE_MAX) {
+        return WORK_LARGE_SYNC;
+    }
+    bool awaited = size <= LOCKSTEP_SIZE_MAX && replica_awaits_one_entry(disk->replica) &&
+                   uv_now(disk->loop) >= disk->backlog_read_ms + BACKLOG_MEMORY_MS;
+    return awaited ? WORK_AWAITED_SYNC : WORK_SYNC;
+}
+
 static void start_job(struct replica_disk *disk)
 {
-    enum { SMALL_WRITE_MAX = LIMITS_PICK(64, 4) * 1024 };
     uint64_t size = segment_log_unwritten(disk->segments);
     disk->under_way++;
     sync_history_begin(&disk->syncs, size, clock_monotonic_ms(disk->clock));
-    loop_work(disk->loop, disk->seat, size <= SMALL_WRITE_MAX ? WORK_SYNC : WORK_LARGE_SYNC,
-              &disk->job_work, run_job, after_job);
+    loop_work(disk->loop, disk->seat, kind_of_write(disk, size), &disk->job_work, run_job,
+              after_job);
 }
 
 static void run_load(uv_work_t *work)
@@ -283,6 +298,7 @@ static void start_read(struct replica_disk *disk, struct replica_read *read)
         return;
     }
     read->work.data = job;
+    disk->backlog_read_ms = uv_now(disk->loop);
     disk->reads++;
     start_background(disk, &read->work, run_read, after_read);
 }

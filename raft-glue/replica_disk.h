@@ -35,6 +35,7 @@ struct replica_disk {
     struct list reads_waiting;
     uint64_t sync_count;
     struct latency sync_latency;
+    uint64_t backlog_read_ms; /* The loop time of the latest read far from the log's end. */
     uint64_t last_sync_ns;
     struct sync_history syncs;
     uint64_t job_ns; /* How long the job took; written by its thread. */

@@ -364,6 +364,11 @@ bool replica_host_writing(const struct replica_host *host)
     return segment_log_unwritten(host->storage.log) > 0;
 }
 
+bool replica_host_awaits_one_entry(const struct replica_host *host)
+{
+    return replica_awaits_one_entry(host->replica);
+}
+
 uint64_t replica_host_last_sync_ns(const struct replica_host *host)
 {
     return host->disk.last_sync_ns;
@@ -393,6 +398,10 @@ uint64_t replica_host_applied_index(const struct replica_host *host)
 enum status replica_host_read_now(struct replica_host *host, uint64_t position, size_t size,
                                   uint8_t *to)
 {
+    enum { TAIL_SIZE = LIMITS_PICK(1024, 16) * 1024 };
+    if (position + TAIL_SIZE < segment_log_end_position(host->storage.log)) {
+        host->disk.backlog_read_ms = uv_now(host->options.loop);
+    }
     return segment_log_read_now(host->storage.log, position, size, to);
 }
 

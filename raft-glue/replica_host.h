@@ -118,6 +118,8 @@ void replica_host_on_room(struct replica_host *host, void (*on_room)(void *conte
 
 /* Whether the log has entries that are not synced yet. The end of their write is an event. */
 bool replica_host_writing(const struct replica_host *host);
+/* Whether this replica leads, and all its entries but the last are committed. */
+bool replica_host_awaits_one_entry(const struct replica_host *host);
 /* How long the last synced write took; 0: there was none. */
 uint64_t replica_host_last_sync_ns(const struct replica_host *host);
 

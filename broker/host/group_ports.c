@@ -32,8 +32,11 @@ static bool port_has_room(void *context)
         turns_later(&host->turns, until_ms);
         return false;
     }
-    enum gather_verdict verdict = gathering_decide(&host->gathering, proposer->ready_size,
-                                                   replica_host_writing(host->replica));
+    bool writing =
+        replica_host_writing(host->replica) ||
+        (replica_host_awaits_one_entry(host->replica) &&
+         gathering_awaits_commit(&host->gathering, proposer->ready_size, uv_now(&host->loop)));
+    enum gather_verdict verdict = gathering_decide(&host->gathering, proposer->ready_size, writing);
     if (verdict == GATHER_LOOK_AGAIN) {
         turns_again(&host->turns);
     }

@@ -48,6 +48,9 @@ enum {
     /* One Raft log entry: batches are closed at the target, a single large message may exceed it.
      */
     ENTRY_SIZE_TARGET = LIMITS_PICK(512, 32) * 1024,
+    /* Up to this size, a leader handles its entries one at a time, to save wake-ups. Beyond it,
+     * reading requests during the previous entry's sync gains more. */
+    LOCKSTEP_SIZE_MAX = LIMITS_PICK(16, 1) * 1024,
     ENTRY_SIZE_MAX = MESSAGE_SIZE_MAX + LIMITS_PICK(256, 16) * 1024,
     /* A log segment; frames never straddle two, so positions follow from sizes alone. */
     SEGMENT_SIZE = LIMITS_PICK(64 * 1024, 256) * 1024,

@@ -199,7 +199,7 @@ static void leave_pool(struct loop_pool *pool, struct loop_seat *seat)
 static void rest(struct loop_pool *pool, struct loop_seat *seat, uint64_t due_ms, uint64_t began_ms)
 {
     seat->state = SEAT_IDLE;
-    if (due_ms == 0 || !seat->watched || !list_empty(&seat->mail)) {
+    if (due_ms == 0 || (!seat->watched && !seat->deaf) || !list_empty(&seat->mail)) {
         pool_ready(pool, seat);
     } else if (due_ms != UINT64_MAX) {
         // Wait at least until the next millisecond, because libuv may read a coarser clock that has
@@ -249,7 +249,7 @@ static void run_turn(struct worker *worker, uint64_t now_ns)
     leave_to_others(pool, now_ns, seat->turn_ns >= WAKE_NS || pool->extra > 0);
 
     struct turn turn = seat_turn(seat, has_mail, now_ns);
-    if (turn.alive && !atomic_exchange(&seat->watched, true)) {
+    if (turn.alive && !turn.deaf && !atomic_exchange(&seat->watched, true)) {
         poller_renew(pool->poller, seat->loop, seat->tag);
     }
 
@@ -261,6 +261,7 @@ static void run_turn(struct worker *worker, uint64_t now_ns)
         leave_pool(pool, seat);
         return;
     }
+    seat->deaf = turn.deaf;
     rest(pool, seat, turn.due_ms, now_ns / NS_PER_MS);
     if (turn.sync != NULL) {
         leave_to_others(pool, turn.end_ns, true);
@@ -286,7 +287,7 @@ static void poll_seats(struct loop_pool *pool, uint64_t now_ns)
         if (seat != NULL) {
             seat->watched = false;
         }
-        if (seat != NULL && seat->state == SEAT_IDLE) {
+        if (seat != NULL && seat->state == SEAT_IDLE && !seat->deaf) {
             pool_ready(pool, seat);
         }
     }

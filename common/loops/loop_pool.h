@@ -39,6 +39,8 @@ void loop_seat_free(struct loop_seat *seat);
 
 /* ---- Blocking work; on the loop's thread ---- */
 
+enum { LOOP_DEAF_MS = 20 };
+
 enum loop_work_kind {
     WORK_ORDINARY, /* Work such as a read, which may wait for other work. */
     /* Disk I/O that no send waits for, such as a read of a backlog. It spends the disk's budget. */
@@ -50,13 +52,17 @@ enum loop_work_kind {
     /* A small synced write, which never waits for other work. If the loop's turn is about to end,
      * the turn's own thread does the write and then the next turn, which saves two wake-ups. */
     WORK_SYNC,
+    /* The same, when no event can bring the loop further until the write is done. While such writes
+     * are quick, sockets do not wake the loop meanwhile, for at most LOOP_DEAF_MS, so one turn
+     * handles all that has arrived. Timers and mail still do. */
+    WORK_AWAITED_SYNC,
     /* A large synced write, which never waits for other work and marks the loop as heavily loaded.
      * While the pool has few loops per core, such a loop keeps a thread to itself. */
     WORK_LARGE_SYNC,
 };
 
-/* Has the loop's WORK_SYNC steer this budget, and its WORK_BACKGROUND spend it. Call it before any
- * work. The budget must outlive the seat. */
+/* Has the loop's small syncs steer this budget, and its WORK_BACKGROUND spend it. Call it before
+ * any work. The budget must outlive the seat. */
 void loop_seat_set_budget(struct loop_seat *seat, struct disk_budget *budget);
 
 /* Like uv_queue_work(), which it calls if `seat` is NULL. */

@@ -38,6 +38,7 @@ struct loop_seat {
     struct list ready;
     struct heap_node timer;
     struct list mail;
+    bool deaf;            /* In SEAT_IDLE: events wait for the end of a WORK_AWAITED_SYNC. */
     uint64_t turn_ns;     /* The average duration of the loop's recent turns. */
     _Atomic bool watched; /* The poller is armed to report the loop's next event. */
 
@@ -46,6 +47,8 @@ struct loop_seat {
     size_t works;
     bool in_turn;
     struct work_job *sync; /* A synced write that the turn's own thread does when the turn ends. */
+    bool awaits_sync;      /* That write is a WORK_AWAITED_SYNC. */
+    uint64_t last_sync_ns; /* How long the latest small synced write took. */
     uint64_t sync_ns;      /* When this turn requested a synced write; 0 if it did not. */
     uint64_t tail_ns;      /* How long recent turns went on after requesting a synced write. */
     uint64_t loaded_until_ms; /* Until this loop time, the loop counts as heavily loaded. */
@@ -116,6 +119,7 @@ struct turn {
     uint64_t due_ms;
     /* A synced write that this thread must do next with seat_sync(), or NULL. */
     struct work_job *sync;
+    bool deaf; /* Events need not wake the loop until that write is done. */
     uint64_t end_ns;
 };
 

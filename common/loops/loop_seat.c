@@ -2,18 +2,26 @@
  * work to other threads. */
 #include "common/base/buf.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "common/loops/disk_budget.h"
 #include "common/loops/loop_pool_internal.h"
 
 #include <stdlib.h>
 
-enum { LOADED_MS = 20 };
+enum {
+    LOADED_MS = 20,
+    /* After a slower sync than this, requests are not made to wait for the next one. */
+    QUICK_SYNC_NS = 3 * NS_PER_MS,
+    /* The most iterations with which a turn sends its responses before a WORK_AWAITED_SYNC. */
+    FINISHING_ITERATIONS = 3,
+};
 
 struct work {
     struct work_job job;
     struct loop_mail result;
     struct loop_seat *seat;
     enum loop_work_kind kind;
+    uint64_t took_ns; /* Only of a small synced write. */
     uv_work_t *request;
     uv_work_cb run;
     uv_after_work_cb after;
@@ -117,7 +125,7 @@ void loop_seat_free(struct loop_seat *seat)
     uv_close((uv_handle_t *)&seat->bell, on_bell_closed);
 }
 
-/* Runs one or two iterations of the loop without blocking. False if the loop has ended. */
+/* Runs a few iterations of the loop without blocking. False if the loop has ended. */
 static bool iterate(struct loop_seat *seat, uint64_t began_ns)
 {
     bool alive = uv_run(seat->loop, UV_RUN_NOWAIT) != 0;
@@ -125,6 +133,13 @@ static bool iterate(struct loop_seat *seat, uint64_t began_ns)
     // the other loops' turns.
     if (alive && seat->sync == NULL && uv_backend_timeout(seat->loop) == 0 &&
         uv_hrtime() < began_ns + NS_PER_MS) {
+        alive = uv_run(seat->loop, UV_RUN_NOWAIT) != 0;
+    }
+    // Leave nothing for another thread to do while this one syncs.
+    for (unsigned i = 0;
+         i < FINISHING_ITERATIONS && alive && seat->awaits_sync &&
+         uv_backend_timeout(seat->loop) == 0 && uv_hrtime() < seat->sync_ns + NS_PER_MS;
+         i++) {
         alive = uv_run(seat->loop, UV_RUN_NOWAIT) != 0;
     }
     return alive;
@@ -145,12 +160,16 @@ struct turn seat_turn(struct loop_seat *seat, bool has_mail, uint64_t began_ns)
                   : timeout_ms == 0 ? 0
                                     : uv_now(seat->loop) + (uint64_t)timeout_ms;
     turn.end_ns = uv_hrtime();
-    if (seat->sync_ns != 0) {
+    if (seat->awaits_sync) {
+        turn.deaf = timeout_ms != 0;
+        turn.due_ms = u64_min(turn.due_ms, uv_now(seat->loop) + LOOP_DEAF_MS);
+    } else if (seat->sync_ns != 0) {
         uint64_t tail_ns = turn.end_ns > seat->sync_ns ? turn.end_ns - seat->sync_ns : 0;
         seat->tail_ns = recent_ns(seat->tail_ns, tail_ns);
     }
     seat->in_turn = false;
     seat->sync = NULL;
+    seat->awaits_sync = false;
     seat->sync_ns = 0;
     return turn;
 }
@@ -170,12 +189,20 @@ void seat_attend(struct loop_seat *seat)
 
 /* ---- Work ---- */
 
+static bool is_small_sync(enum loop_work_kind kind)
+{
+    return kind == WORK_SYNC || kind == WORK_AWAITED_SYNC;
+}
+
 static void deliver_result(struct loop_mail *mail)
 {
     struct work work = *CONTAINER_OF(mail, struct work, result);
     free(CONTAINER_OF(mail, struct work, result));
     if (--work.seat->works == 0) {
         uv_unref((uv_handle_t *)&work.seat->bell);
+    }
+    if (is_small_sync(work.kind)) {
+        work.seat->last_sync_ns = work.took_ns;
     }
     work.after(work.request, 0);
 }
@@ -186,13 +213,16 @@ void loop_seat_set_budget(struct loop_seat *seat, struct disk_budget *budget)
     seat->budget = budget;
 }
 
-static void run_within_budget(const struct work *work)
+static void run_within_budget(struct work *work)
 {
     struct disk_budget *budget = work->seat->budget;
-    if (work->kind == WORK_SYNC && budget != NULL) {
+    if (is_small_sync(work->kind)) {
         uint64_t began_ns = uv_hrtime();
         work->run(work->request);
-        disk_budget_note_sync(budget, began_ns);
+        work->took_ns = u64_max(uv_hrtime(), began_ns) - began_ns;
+        if (budget != NULL) {
+            disk_budget_note_sync(budget, began_ns);
+        }
         return;
     }
     struct io_pacer *pacer = work->kind == WORK_BACKGROUND ? disk_budget_pacer(budget) : NULL;
@@ -229,9 +259,10 @@ void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind
                uv_work_cb run, uv_after_work_cb after)
 {
     static const enum work_lane lanes[] = {
-        [WORK_ORDINARY] = LANE_ORDINARY, [WORK_BACKGROUND] = LANE_BACKGROUND,
-        [WORK_BULK] = LANE_BULK,         [WORK_UNQUEUED] = LANE_UNQUEUED,
-        [WORK_SYNC] = LANE_UNQUEUED,     [WORK_LARGE_SYNC] = LANE_UNQUEUED};
+        [WORK_ORDINARY] = LANE_ORDINARY,  [WORK_BACKGROUND] = LANE_BACKGROUND,
+        [WORK_BULK] = LANE_BULK,          [WORK_UNQUEUED] = LANE_UNQUEUED,
+        [WORK_SYNC] = LANE_UNQUEUED,      [WORK_AWAITED_SYNC] = LANE_UNQUEUED,
+        [WORK_LARGE_SYNC] = LANE_UNQUEUED};
     if (seat == NULL) {
         ASSERT(uv_queue_work(loop, work, run, after) == 0);
         return;
@@ -253,9 +284,10 @@ void loop_work(uv_loop_t *loop, struct loop_seat *seat, enum loop_work_kind kind
     if (kind == WORK_LARGE_SYNC) {
         seat->loaded_until_ms = uv_now(loop) + LOADED_MS;
     }
-    if (kind == WORK_SYNC && seat->in_turn && seat->sync_ns == 0) {
+    if (is_small_sync(kind) && seat->in_turn && seat->sync_ns == 0) {
         seat->sync_ns = uv_hrtime();
-        if (seat->tail_ns < WAKE_NS) {
+        seat->awaits_sync = kind == WORK_AWAITED_SYNC && seat->last_sync_ns < QUICK_SYNC_NS;
+        if (seat->awaits_sync || seat->tail_ns < WAKE_NS) {
             seat->sync = &own->job;
             return;
         }

@@ -199,6 +199,8 @@ unsigned replica_voter_count(const struct replica *replica);
 bool replica_busy(const struct replica *replica);
 /* Entries of the log that are not known to be committed. */
 uint64_t replica_uncommitted(const struct replica *replica);
+/* Whether this replica leads, and all its entries but the last are committed. */
+bool replica_awaits_one_entry(const struct replica *replica);
 
 /* ---- Recovery ---- */
 

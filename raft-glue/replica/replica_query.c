@@ -115,6 +115,11 @@ uint64_t replica_uncommitted(const struct replica *replica)
     return last > replica->commit ? last - replica->commit : 0;
 }
 
+bool replica_awaits_one_entry(const struct replica *replica)
+{
+    return replica_raft_state(replica) == RAFT_LEADER && replica_uncommitted(replica) == 1;
+}
+
 size_t replica_known(const struct replica *replica, struct replica_known to[REPLICA_KNOWN_MAX],
                      uint64_t *version)
 {

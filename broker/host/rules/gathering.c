@@ -9,6 +9,7 @@ void gathering_note_commit(struct gathering *gathering, uint64_t term, uint64_t 
     // the followers are.
     bool first = term != gathering->term;
     gathering->term = term;
+    gathering->last_sync_ns = sync_ns;
     gathering->commit_ns =
         first || commit_ns < gathering->commit_ns ? commit_ns : gathering->commit_ns;
     gathering->sync_ns = first || sync_ns < gathering->sync_ns ? sync_ns : gathering->sync_ns;
@@ -17,6 +18,13 @@ void gathering_note_commit(struct gathering *gathering, uint64_t term, uint64_t 
 static bool may_grow(const struct gathering *gathering, size_t size)
 {
     return size < GATHER_SIZE && !gathering->hurries;
+}
+
+bool gathering_awaits_commit(const struct gathering *gathering, size_t size, uint64_t now_ms)
+{
+    // The wait costs a round trip to the followers, so that must be short beside a sync.
+    return size <= LOCKSTEP_SIZE_MAX && now_ms < gathering->proposed_ms + GATHER_COMMIT_MS &&
+           gathering->commit_ns < gathering->sync_ns + gathering->last_sync_ns / 2;
 }
 
 enum gather_verdict gathering_decide(struct gathering *gathering, size_t size, bool writing)
@@ -38,6 +46,7 @@ enum gather_verdict gathering_decide(struct gathering *gathering, size_t size, b
 
 void gathering_note_entry(struct gathering *gathering, uint64_t now_ms)
 {
+    gathering->proposed_ms = now_ms;
     uint64_t from_ms = u64_max(gathering->booked_ms, now_ms);
     uint64_t latest_ms = now_ms + (uint64_t)GATHER_BURST * GATHER_RIDE_MS;
     gathering->booked_ms = u64_min(from_ms, latest_ms) + GATHER_RIDE_MS;

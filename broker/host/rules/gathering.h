@@ -23,6 +23,8 @@ enum {
      * entries have come more often than that, beyond a burst of GATHER_BURST. */
     GATHER_RIDE_MS = 10,
     GATHER_BURST = 6,
+    /* A batch no longer waits for the commit of an entry that was proposed this long ago. */
+    GATHER_COMMIT_MS = 10,
 };
 
 /* Valid when zeroed. */
@@ -36,6 +38,8 @@ struct gathering {
     /* A leaky bucket: the time until which the recent entries would last at one per
      * GATHER_RIDE_MS. */
     uint64_t booked_ms;
+    uint64_t proposed_ms; /* When the latest entry was proposed. */
+    uint64_t last_sync_ns;
 };
 
 enum gather_verdict {
@@ -49,8 +53,12 @@ enum gather_verdict {
 void gathering_note_commit(struct gathering *gathering, uint64_t term, uint64_t commit_ns,
                            uint64_t sync_ns);
 
+/* Whether a batch of `size` bytes should also wait for the previous entry's commit, so that the
+ * leader applies one entry and proposes the next in one turn (decision 0123). */
+bool gathering_awaits_commit(const struct gathering *gathering, size_t size, uint64_t now_ms);
+
 /* Decides whether to propose the open batch of `size` bytes now. `writing` says that the log has
- * entries that are not synced yet. */
+ * entries that are not synced yet, or one whose commit the batch awaits. */
 enum gather_verdict gathering_decide(struct gathering *gathering, size_t size, bool writing);
 
 /* Counts a proposed entry. `now_ms` is monotonic. */

@@ -273,8 +273,38 @@ static void only_a_sync_is_done_by_the_thread_of_its_turn(void **state)
         member->kind = kind;
         call(member, start_work);
         WAIT_UNTIL(member->count == 1);
-        assert_int_equal(member->works_in_turn_thread, kind == WORK_SYNC);
+        assert_int_equal(member->works_in_turn_thread,
+                         kind == WORK_SYNC || kind == WORK_AWAITED_SYNC);
     }
+    stop_from(0);
+}
+
+static _Atomic uint64_t waited_for_turn_ms;
+
+static void start_awaited_sync(struct member *member)
+{
+    member->kind = WORK_AWAITED_SYNC;
+    waited_for_turn_ms = uv_now(&member->loop);
+    start_blocked_work(member);
+}
+
+static void note_wait(struct member *member)
+{
+    waited_for_turn_ms = uv_hrtime() / NS_PER_MS - waited_for_turn_ms;
+    count(member);
+}
+
+static void events_wait_for_an_awaited_sync_but_not_for_one_that_hangs(void **state)
+{
+    (void)state;
+    start(2);
+    call(&members[0], start_awaited_sync);
+    WAIT_UNTIL(members[0].blocked);
+    call(&members[0], note_wait);
+    WAIT_UNTIL(members[0].count == 1);
+    assert_true(waited_for_turn_ms >= LOOP_DEAF_MS);
+    uv_sem_post(&gate);
+    WAIT_UNTIL(members[0].count == 2);
     stop_from(0);
 }
 
@@ -531,6 +561,7 @@ int main(void)
         cmocka_unit_test(turns_that_block_hold_up_no_other_loop),
         cmocka_unit_test(work_that_hangs_holds_up_no_loop_and_no_other_work),
         cmocka_unit_test(only_a_sync_is_done_by_the_thread_of_its_turn),
+        cmocka_unit_test(events_wait_for_an_awaited_sync_but_not_for_one_that_hangs),
         cmocka_unit_test(a_loop_ends_only_after_its_work),
         cmocka_unit_test(work_also_ends_while_the_owner_runs_the_loop),
         cmocka_unit_test(mail_goes_round_all_loops),

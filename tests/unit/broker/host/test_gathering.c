@@ -110,6 +110,20 @@ static void nothing_waits_when_leadership_is_about_to_end(void **state)
     assert_int_equal(gathering_decide(&gathering, 100, true), GATHER_PROPOSE);
 }
 
+static void a_small_batch_awaits_the_commit_only_briefly_and_of_near_followers(void **state)
+{
+    (void)state;
+    struct gathering gathering = {0};
+    gathering_note_entry(&gathering, 5000);
+    assert_false(gathering_awaits_commit(&gathering, 100, 5000)); // Nothing is known yet.
+    gathering_note_commit(&gathering, 1, 700000, 600000);
+    assert_true(gathering_awaits_commit(&gathering, 100, 5000));
+    assert_false(gathering_awaits_commit(&gathering, LOCKSTEP_SIZE_MAX + 1, 5000));
+    assert_false(gathering_awaits_commit(&gathering, 100, 5000 + GATHER_COMMIT_MS));
+    gathering_note_commit(&gathering, 2, 150000, 50000); // The same network, and a faster disk.
+    assert_false(gathering_awaits_commit(&gathering, 100, 5000));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -119,6 +133,7 @@ int main(void)
         cmocka_unit_test(a_large_batch_waits_for_nothing),
         cmocka_unit_test(nothing_waits_if_the_followers_are_distant),
         cmocka_unit_test(neither_a_slow_disk_nor_load_is_distance),
+        cmocka_unit_test(a_small_batch_awaits_the_commit_only_briefly_and_of_near_followers),
         cmocka_unit_test(nothing_rides_in_a_quiet_group),
         cmocka_unit_test(a_rider_waits_no_longer_than_the_bound_after_the_last_entry),
         cmocka_unit_test(nothing_waits_when_leadership_is_about_to_end),
