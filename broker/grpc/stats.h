@@ -23,6 +23,7 @@ struct gateway_stats {
         /* The method's name, a static string. NULL until a call of the method has ended. */
         const char *_Atomic name;
         _Atomic uint64_t calls[CALL_RESULT_COUNT];
+        _Atomic uint64_t duration_ms; /* Of all those calls together. */
     } methods[GATEWAY_METHOD_SLOTS];
 };
 

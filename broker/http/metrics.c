@@ -374,6 +374,16 @@ static void put_gateway(struct prometheus *writer, const struct gateway_stats *s
             writer->labels.size = outer;
         }
     }
+    prometheus_family(writer, "raftmq_grpc_call_seconds_total",
+                      "Time in the gRPC calls that have ended.");
+    for (size_t i = 0; i < GATEWAY_METHOD_SLOTS; i++) {
+        const char *name = stats->methods[i].name;
+        if (name != NULL) {
+            prometheus_label(writer, "method", slice_text(name));
+            prometheus_seconds(writer, stats->methods[i].duration_ms * 1000);
+            writer->labels.size = outer;
+        }
+    }
 }
 
 #define OF_MIRROR(field) offsetof(struct mirror_figures, field)

@@ -61,6 +61,7 @@ void method_count(const struct call *call, enum call_result result)
             &stats->methods[call->method == NULL ? OTHER : call->method - methods];
         slot->name = call->method == NULL ? "(other)" : call->method->name;
         slot->calls[result]++;
+        slot->duration_ms += gateway_now(call->gateway) - call->started_ms;
     }
 }
 
