@@ -3,6 +3,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/decimal.h"
+#include "common/base/random.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
@@ -19,6 +20,15 @@ static size_t item_size(const struct bench_options *options)
 {
     return 5 * sizeof(uint32_t) + (size_t)options->size + sizeof(uint16_t) +
            strlen(item_properties);
+}
+
+/* Random letters, because a store or a disk that compresses would make nothing of equal ones. */
+static void fill_body(uint8_t *body, size_t size)
+{
+    struct random random = {0};
+    for (size_t i = 0; i < size; i++) {
+        body[i] = (uint8_t)('a' + random_below(&random, 26));
+    }
 }
 
 static void put_batch(const struct bench_options *options, struct slice body, struct buf *out)
@@ -49,7 +59,7 @@ void bench_send_template(struct frame_template *template, const struct bench_opt
     struct buf items = {0};
     bool batch = options->batch > 1;
     uint8_t *body = mem_alloc((size_t)options->size);
-    memset(body, 'x', (size_t)options->size);
+    fill_body(body, (size_t)options->size);
     properties_append(&properties, 0, PROPERTY_UNIQUE_KEY, slice_text(HOLE_UNIQUE));
     properties_append(&properties, 0, PROPERTY_WAIT, slice_text("true"));
     put_time(&properties, PROPERTY_TIMER_DELAY_MS, options->delay_ms);
