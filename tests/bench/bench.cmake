@@ -23,3 +23,7 @@ if(URING_FOUND)
   target_link_libraries(bench_syncs PRIVATE raftmq_base PkgConfig::URING)
   set_target_properties(bench_syncs PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endif()
+
+add_library(raftmq_memory_counts MODULE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/memory_counts.c)
+target_compile_definitions(raftmq_memory_counts PRIVATE _GNU_SOURCE)
+target_compile_options(raftmq_memory_counts PRIVATE -fno-builtin)

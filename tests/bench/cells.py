@@ -86,10 +86,14 @@ def measure(workload: Workload, name: str, binaries: str, timing: Timing) -> Cel
         if workload.kind is Kind.IDLE:
             warm, settled = [next_window()], True
         else:
-            warm, settled = warm_up(next_window, lambda load: steady_figure(workload, load), timing,
+            warm, settled = warm_up(next_window, lambda load: steady_figure(workload, load),
+                                    timing.for_apache() if name in ROCKETMQ else timing,
                                     jvm=bool(libraries(workload, name)))
         count = math.ceil(timing.measure * workload.length / timing.window)
+        began = {node.pid: machine.cpu_seconds([node.pid]) for node in system.nodes}
         windows = [next_window() for _ in range(count)]
+        used = [machine.cpu_seconds([pid]) - seconds for pid, seconds in began.items()]
+        megabytes = max(map(machine.private_megabytes, began))
         if workload.kind is not Kind.IDLE and not any(window.load.rate for window in windows):
             raise RuntimeError("no request succeeded")
         paced = []
@@ -101,4 +105,5 @@ def measure(workload: Workload, name: str, binaries: str, timing: Timing) -> Cel
         nodes = [found[node.pid] for node in system.nodes]
         return Cell(timing, busy_before, warm, settled, windows, len(nodes),
                     statistics.mean(node.threads for node in nodes),
-                    statistics.mean(node.resident_bytes for node in nodes) / 1e6, paced)
+                    statistics.mean(node.resident_bytes for node in nodes) / 1e6, paced,
+                    busiest_share=max(used) / sum(used), private_megabytes=megabytes)

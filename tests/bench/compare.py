@@ -29,11 +29,11 @@ import jars
 import machine
 import report
 import tables
-from pages import pages
+from pages import headline_pages, pages
 from results import Cell, Run, busy, faults, objections, outstanding
 from systems import BINARIES
 from windows import Timing, per_message
-from workloads import BASELINE, RAFTMQ, SYSTEMS, WORKLOADS, Kind, Workload
+from workloads import BASELINE, HEADLINE, RAFTMQ, SYSTEMS, WORKLOADS, Kind, Workload
 
 INSIDE = "RAFTMQ_BENCH_PREPARED"
 
@@ -45,6 +45,8 @@ def parse() -> argparse.Namespace:
                         help=", ".join(WORKLOADS))
     parser.add_argument("-s", "--system", action="append", choices=SYSTEMS, metavar="NAME",
                         help=", ".join(SYSTEMS))
+    parser.add_argument("--headline", action="store_true",
+                        help="only the README's cells; with --docs, only their tables")
     parser.add_argument("--all", action="store_true", help="also the optional cells")
     parser.add_argument("--baseline", metavar="FOLDER", help="of another raftmq-broker")
     parser.add_argument("--results", type=Path, default=jars.PLACE / "results.json", metavar="FILE",
@@ -71,6 +73,7 @@ def selected(options: argparse.Namespace) -> list[tuple[str, str]]:
     return [(name, system) for name, workload in WORKLOADS.items() for system in workload.systems
             if name in (options.workload or WORKLOADS) and system in (options.system or SYSTEMS)
             and (system not in workload.optional or options.all or options.system)
+            and ((name, system) in HEADLINE or not options.headline)
             and (system != BASELINE or options.baseline)]
 
 
@@ -124,7 +127,7 @@ def summary(workload: Workload, cell: Cell) -> str:
 def measure(run: Run, wanted: list[tuple[str, str]], options: argparse.Namespace) -> list[str]:
     """Returns the cells that failed."""
     quick = options.quick
-    timing = Timing(1, quick, quick, quick, quick) if quick else Timing()
+    timing = Timing(1, quick, quick, quick, quick, quick) if quick else Timing()
     failed, probed = [], None
     for position, (name, system) in enumerate(wanted, 1):
         began, workload = time.monotonic(), WORKLOADS[name]
@@ -156,9 +159,12 @@ def show(run: Run) -> None:
     print("", *(text for text in texts if not text.endswith("---: |\n")), sep="\n")
 
 
-def write_docs(run: Run) -> None:
-    if found := objections(run):
+def write_docs(run: Run, headline: bool) -> None:
+    if found := objections(run, headline):
         sys.exit("\n  ".join(["the docs were not written:", *found]))
+    if headline:
+        report.write(headline_pages(run))
+        return
     for name, workload in WORKLOADS.items():
         for system in workload.others:
             if (name, system) not in run.cells:
@@ -171,7 +177,11 @@ def main() -> None:
     if options.docs or options.print:
         if not options.results.exists():
             sys.exit(f"{options.results} does not exist: measure first")
-        (write_docs if options.docs else show)(Run.read(options.results))
+        run = Run.read(options.results)
+        if options.docs:
+            write_docs(run, options.headline)
+        else:
+            show(run)
         return
     if not machine.disk_statistics().exists():
         sys.exit("TMPDIR must be on a block device")

@@ -78,7 +78,8 @@ def read_load(driver: subprocess.Popen[bytes]) -> Load:
     latency, delivery = line["latencyMs"], line.get("deliveryMs", {})
     return Load(line["messagesPerSecond"], line["failed"], latency["p50"], latency["p99"],
                 latency["max"], delivered_rate=line.get("deliveredPerSecond", 0),
-                delivery_p50_ms=delivery.get("p50", 0), delivery_p99_ms=delivery.get("p99", 0))
+                delivery_p50_ms=delivery.get("p50", 0), delivery_p99_ms=delivery.get("p99", 0),
+                mean_ms=latency.get("mean", 0))
 
 
 def fill(system: System, messages: int) -> None:

@@ -67,6 +67,16 @@ def disk_statistics() -> Path:
     return Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
 
 
+def cpu_seconds(pids: Collection[int]) -> float:
+    """Exact, unlike the ticks in /proc. The clock's id is what clock_getcpuclockid() returns."""
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
+
+
+def private_megabytes(pid: int) -> float:
+    status = Path(f"/proc/{pid}/status").read_text()
+    return int(re.search(r"RssAnon:\s*(\d+)", status)[1]) * 1024 / 1e6
+
+
 def compiler_seconds(pid: int) -> float:
     return sum(thread.user + thread.kernel for _, thread in tasks(f"/proc/{pid}/task")
                if "CompilerThre" in thread.name)

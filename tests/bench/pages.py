@@ -6,10 +6,16 @@ from report import PERFORMANCE
 from results import Run
 
 
-def pages(run: Run) -> dict[str, dict[str, str]]:
+def headline_pages(run: Run) -> dict[str, dict[str, str]]:
     """{page: {marker: content}}."""
+    return {"README.md": {"headline": stock_tables.headline(run)},
+            PERFORMANCE: {"transactions": stock_tables.transactions(run)}}
+
+
+def pages(run: Run) -> dict[str, dict[str, str]]:
+    """The same for all tables."""
     parts = (tables.setting, stock_tables.stock, stock_tables.paced, tables.throughput,
              tables.costs, tables.latency, tables.backlog, tables.idle, tables.details, tables.disk)
-    return {"README.md": {"headline": stock_tables.headline(run),
-                          "pipelined": tables.pipelined(run)},
-            PERFORMANCE: {part.__name__: part(run) for part in parts}}
+    found = headline_pages(run)
+    found[PERFORMANCE] |= {part.__name__: part(run) for part in parts}
+    return found

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from windows import Load, Timing, Usage, Window, per_second
-from workloads import BASELINE, RAFTMQ, WORKLOADS
+from workloads import BASELINE, HEADLINE, RAFTMQ, WORKLOADS
 
 # Shares of all cores.
 BUSY_BEFORE_MAX = 0.10
@@ -30,6 +30,8 @@ class Cell:
     paced: list[Window] = dataclasses.field(default_factory=list)  # A stock client at PACED_RATE.
     disturbed: bool = False  # By busy().
     repeated: bool = False  # It replaces a disturbed one.
+    busiest_share: float = 1  # Of the nodes' CPU time in `windows`, the most that one took.
+    private_megabytes: float = 0  # The most that one node has, without mapped files.
 
 
 @dataclasses.dataclass
@@ -100,13 +102,13 @@ def outstanding(run: Run, wanted: list[tuple[str, str]]) -> list[tuple[str, str]
             if any(bad((name, each)) for each in (pair if system in pair else (system,)))]
 
 
-def objections(run: Run) -> list[str]:
+def objections(run: Run, headline: bool = False) -> list[str]:
     """Why the run must not be published. Other systems' cells may be missing, raftmq's not."""
     found = [f"{workload}/{system}: shortened parameters"
              for (workload, system), cell in run.cells.items()
              if system != BASELINE and cell.timing != Timing()]
-    found += [f"{name}/{RAFTMQ}: not measured" for name in WORKLOADS
-              if (name, RAFTMQ) not in run.cells]
+    needed = list(HEADLINE) if headline else [(name, RAFTMQ) for name in WORKLOADS]
+    found += [f"{'/'.join(key)}: not measured" for key in needed if key not in run.cells]
     if not run.programs[RAFTMQ]["commit"]:
         found.append("the programs were built with uncommitted changes")
     return found

@@ -4,30 +4,22 @@ from collections.abc import Callable, Iterator
 
 from report import markdown, number
 from results import Cell, Run
-from tables import ABSENT, cores, marks, median, noted, p99
+from tables import ABSENT, cores, marks, median, noted, p99, setting
 from windows import Load, Usage, per_message, spread
-from workloads import APACHE, DLEDGER, PACED_RATE, RAFTMQ, SYSTEMS, WORKLOADS, Workload
+from workloads import APACHE, DLEDGER, HEADLINE, PACED_RATE, RAFTMQ, SYSTEMS, WORKLOADS
 
-GUARANTEES = {RAFTMQ: "synced to disk on 2 of 3", DLEDGER: "in memory on 2 of 3",
-              APACHE: "in memory on 1"}
-FORMS = [name for name, workload in WORKLOADS.items() if workload.kind.stock and workload.others]
 PACED = f"{PACED_RATE:,} a second"
 
 
-def title(workload: Workload, system: str) -> str:
-    if system != RAFTMQ:
-        return SYSTEMS[system]
-    return "raftmq's default cluster" if workload.secured else (
-        f"raftmq, {workload.groups} open group{'s' * (workload.groups > 1)} ×3")
-
-
-def cells(run: Run) -> Iterator[tuple[str, str, Cell]]:
+def cells(run: Run, of_headline: bool) -> Iterator[tuple[str, str, Cell]]:
     """Titles of the workload and the system, and their cell."""
-    for form in FORMS:
-        for system in GUARANTEES:
-            for name, workload in WORKLOADS.items():
-                if workload.kind is WORKLOADS[form].kind and (name, system) in run.cells:
-                    yield workload.title, title(workload, system), run.cells[name, system]
+    titles = {key: title for key, (title, _) in HEADLINE.items()} if of_headline else {
+        (name, system): "raftmq's default cluster" if system == RAFTMQ else SYSTEMS[system]
+        for name, workload in WORKLOADS.items() for system in (RAFTMQ, DLEDGER, APACHE)
+        if workload.kind.stock and (name, RAFTMQ) not in HEADLINE}
+    for key, title in titles.items():
+        if key in run.cells:
+            yield WORKLOADS[key[0]].title, title, run.cells[key]
 
 
 def pair(cell: Cell | None, first: Callable[[Load], float], second: Callable[[Load], float]) -> str:
@@ -45,16 +37,23 @@ def server_us(usage: Usage) -> float:
 
 
 def headline(run: Run) -> str:
-    rows = [[f"{WORKLOADS[name].title} per second",
-             *(median(run.cells.get((name, system))) for system in GUARANTEES)] for name in FORMS]
-    paced = [f"p50 and p99 of {PACED}, ms",
-             *(send_ms(run.cells.get((FORMS[0], system))) for system in GUARANTEES)]
+    def figures(cell: Cell) -> list[str]:
+        return [median(cell), number(spread(cell.paced, p99)[0]) if cell.paced else ABSENT,
+                number(per_message(cell.windows, server_us) * cell.busiest_share),
+                number(cell.private_megabytes)]
+
     return noted(markdown(
-        ["Stock Java clients", *(title(WORKLOADS[FORMS[0]], system) for system in GUARANTEES)],
-        [["An acknowledged message is", *GUARANTEES.values()], rows[0], paced, *rows[1:]]))
+        ["System", "Acknowledged", "Transactions per second", f"p99 at {PACED}, ms",
+         "CPU time each, busiest host, µs", "Memory per host, MB"],
+        [[*texts, *figures(run.cells[key])] for key, texts in HEADLINE.items() if key in run.cells],
+        text_columns=2))
 
 
-def stock(run: Run) -> str:
+def transactions(run: Run) -> str:
+    return "\n".join([setting(run), headline(run), stock(run, True), paced(run, True)])
+
+
+def stock(run: Run, of_headline: bool = False) -> str:
     return noted(markdown(
         ["Flat out", "System", "Per second", "Worst", "Best", "Consumed", "Server µs", "Client µs"],
         [[workload, system, median(cell),
@@ -62,10 +61,10 @@ def stock(run: Run) -> str:
           number(spread(cell.windows, lambda load: load.delivered_rate)[0]),
           number(per_message(cell.windows, server_us)),
           number(per_message(cell.windows, lambda usage: usage.driver * 1e6))]
-         for workload, system, cell in cells(run)], text_columns=2))
+         for workload, system, cell in cells(run, of_headline)], text_columns=2))
 
 
-def paced(run: Run) -> str:
+def paced(run: Run, of_headline: bool = False) -> str:
     counters: dict[str, Callable[[Usage], float]] = {
         "Entries": lambda usage: usage.entries, "Flushes": lambda usage: usage.flushes,
         "KiB": lambda usage: usage.written_bytes / 1024, "Packets": lambda usage: usage.packets,
@@ -76,4 +75,4 @@ def paced(run: Run) -> str:
           pair(cell, lambda load: load.delivery_p50_ms, lambda load: load.delivery_p99_ms),
           f"{cores(cell.paced)[0]:.2f}",
           *(f"{per_message(cell.paced, counter):.1f}" for counter in counters.values())]
-         for workload, system, cell in cells(run) if cell.paced], text_columns=2))
+         for workload, system, cell in cells(run, of_headline) if cell.paced], text_columns=2))

@@ -12,11 +12,13 @@ import contextlib
 import math
 import queue
 import shutil
+import signal
 import statistics
 import subprocess
 import threading
 import time
 from collections.abc import Callable
+from typing import TypeVar
 
 import compare
 import drivers
@@ -25,12 +27,15 @@ import machine
 import report
 import systems
 from windows import Load, Window, per_message
-from workloads import PACED_RATE, WORKLOADS, Workload
+from workloads import PACED_RATE, WORKLOADS, Kind, Workload
 
-ROUNDS, PACED_ROUNDS = 30, 6
+ROUNDS, PACED_ROUNDS = 100, 6
 TURN_SECONDS = 3
+BURST_SECONDS = 0.3  # A turn flat out. The machine drifts little in so short a time.
+SETTLE_SECONDS = 0.08  # Until the followers have applied the last commits.
 WARM_UP_SECONDS = 45
 RESTING_RATE = 1
+T = TypeVar("T")
 
 
 class Side:
@@ -39,6 +44,7 @@ class Side:
     def __init__(self, stack: contextlib.ExitStack, workload: Workload, binaries: str) -> None:
         self.system = stack.enter_context(systems.raftmq(workload, 3, binaries))
         self.driving = stack.enter_context(drivers.driving(self.system, workload, 1, java=True))
+        self.counted = "messages" if workload.kind is Kind.STOCK_SEND else "commits"
         self.loads: queue.Queue[Load] = queue.Queue()
         threading.Thread(target=self._listen, daemon=True).start()
         self.turn(0, WARM_UP_SECONDS)
@@ -62,6 +68,23 @@ class Side:
             windows.append(Window(self._next(), machine.usage(self.system.pids) - before))
         self.driving.set_rate(RESTING_RATE)
         return windows
+
+    def signal_client(self, number: int) -> None:
+        for driver in self.driving.drivers:
+            driver.send_signal(number)
+
+    def burst(self) -> tuple[float, float]:
+        """Lets the stopped client run. Returns its rate, and the servers' µs for each message."""
+        count, used = self.system.counter(self.counted), machine.cpu_seconds(self.system.pids)
+        began = time.monotonic()
+        self.signal_client(signal.SIGCONT)
+        time.sleep(BURST_SECONDS)
+        self.signal_client(signal.SIGSTOP)
+        seconds = time.monotonic() - began
+        time.sleep(SETTLE_SECONDS)
+        used = machine.cpu_seconds(self.system.pids) - used
+        count = max(self.system.counter(self.counted) - count, 1)
+        return count / seconds, used / count * 1e6
 
     def per_transaction(self) -> dict[str, float]:
         """At PACED_RATE."""
@@ -89,7 +112,6 @@ def server_us(windows: list[Window]) -> float:
     return per_message(windows, lambda usage: (usage.server_user + usage.server_kernel) * 1e6)
 
 
-FLAT_OUT = {"Per second": median_of(lambda load: load.rate), "Server µs": server_us}
 PACED = {"Paced: server µs": server_us, "Paced: p50, ms": median_of(lambda load: load.p50_ms),
          "Paced: p99, ms": median_of(lambda load: load.p99_ms),
          "Paced: flushes": lambda windows: per_message(windows, lambda usage: usage.flushes),
@@ -106,25 +128,36 @@ def interval(ratios: list[float]) -> tuple[float, float]:
     return ordered[outside], ordered[-1 - outside]
 
 
-def take_turns(sides: list[Side], rate: int, number: int) -> list[list[Window]]:
+def take_turns(sides: list[Side], rounds: int, turn: Callable[[Side], T]) -> list[list[T]]:
     """They also take turns at going first."""
-    step = -1 if number % 2 else 1
-    return [side.turn(rate, TURN_SECONDS) for side in sides[::step]][::step]
+    steps = [-1 if number % 2 else 1 for number in range(rounds)]
+    return [[turn(side) for side in sides[::step]][::step] for step in steps]
 
 
-def rows(sides: list[Side], rate: int, rounds: int,
-         figures: dict[str, Callable[[list[Window]], float]]) -> list[list[str]]:
-    turns = [take_turns(sides, rate, number) for number in range(rounds)]
-    found = []
-    for name, figure in figures.items():
-        pairs = [[figure(windows) for windows in each] for each in turns]
-        ratios = [ours / theirs for ours, theirs in pairs]
-        medians = map(statistics.median, zip(*pairs, strict=True))
-        found.append([name, *map(report.number, medians),
-                      "{:.2f} ({:.2f} to {:.2f})".format(statistics.median(ratios),
-                                                         *interval(ratios)),
-                      f"{sum(ratio > 1 for ratio in ratios)} of {rounds}"])
-    return found
+def row(name: str, pairs: list[list[float]]) -> list[str]:
+    ratios = [ours / theirs for ours, theirs in pairs]
+    medians = map(statistics.median, zip(*pairs, strict=True))
+    return [name, *map(report.number, medians),
+            "{:.2f} ({:.2f} to {:.2f})".format(statistics.median(ratios), *interval(ratios)),
+            f"{sum(ratio > 1 for ratio in ratios)} of {len(pairs)}"]
+
+
+def flat_out_rows(sides: list[Side]) -> list[list[str]]:
+    for side in sides:
+        side.driving.set_rate(0)
+        side.signal_client(signal.SIGSTOP)
+    turns = take_turns(sides, ROUNDS + 1, Side.burst)[1:]  # In the first, the senders wake up.
+    for side in sides:
+        side.driving.set_rate(RESTING_RATE)
+        side.signal_client(signal.SIGCONT)
+    return [row(name, [[burst[place] for burst in each] for each in turns])
+            for place, name in enumerate(["Per second", "Server µs"])]
+
+
+def paced_rows(sides: list[Side]) -> list[list[str]]:
+    turns = take_turns(sides, PACED_ROUNDS, lambda side: side.turn(PACED_RATE, TURN_SECONDS))
+    return [row(name, [list(map(figure, each)) for each in turns])
+            for name, figure in PACED.items()]
 
 
 def main() -> None:
@@ -138,7 +171,7 @@ def main() -> None:
     jars.install(drivers.JAVA_DRIVERS[workload.kind][0])
     with contextlib.ExitStack() as stack:
         sides = [Side(stack, workload, each) for each in (str(compare.RELEASE), options.folder)]
-        found = rows(sides, 0, ROUNDS, FLAT_OUT) + rows(sides, PACED_RATE, PACED_ROUNDS, PACED)
+        found = flat_out_rows(sides) + paced_rows(sides)
         counts = [side.per_transaction() for side in sides]
     found += [[f"Paced: {name.lower()}", *(report.number(each[name]) for each in counts), "", ""]
               for name in counts[0]]

@@ -39,6 +39,8 @@ class System:
     grpc_address: str = ""
     credentials: str = ""  # A file.
     entries: Callable[[], int] = int  # In the logs of its broker groups, if it is raftmq.
+    counter: Callable[[str], int] = lambda _: 0  # Likewise, the sum of a counter of their status.
+    metrics: tuple[str, ...] = ()  # The URLs of the nodes that serve gRPC.
 
     @property
     def pids(self) -> list[int]:
@@ -90,7 +92,8 @@ def configure(workload: Workload, nodes: int, binaries: str) -> Cluster:
     if workload.packed_rate:
         cluster.settings["logSizeMax"] = PACKED_BEYOND_BYTES
     if workload.kind.grpc:
-        cluster.node_settings = {node: {"grpcServerPort": port_run(1)} for node in cluster.nodes}
+        cluster.node_settings = {node: {"grpcServerPort": port_run(1), "httpPort": port_run(1)}
+                                 for node in cluster.nodes}
     return cluster
 
 
@@ -150,7 +153,11 @@ def raftmq(workload: Workload, nodes: int, binaries: str) -> Iterator[System]:
             ";".join(f"127.0.0.1:{each['grpcServerPort']}"
                      for each in cluster.node_settings.values()),
             cluster.credentials("writer") if workload.secured else "",
-            lambda: sum(cluster.status(1, group)["lastIndex"] for group in cluster.group_names))
+            lambda: sum(cluster.status(1, group)["lastIndex"] for group in cluster.group_names),
+            lambda name: sum(cluster.status(1, group)["counters"][name]
+                             for group in cluster.group_names),
+            tuple(f"http://127.0.0.1:{each['httpPort']}/metrics"
+                  for each in cluster.node_settings.values()))
         failed = False
     finally:
         discard(cluster.directory, list(cluster.processes.values()), failed)

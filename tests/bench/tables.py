@@ -7,8 +7,7 @@ import jars
 from report import markdown, number
 from results import Cell, Run
 from windows import Load, Timing, Window, per_message, per_second, spread
-from workloads import (APACHE, APACHE_REPLICATED, BASELINE, DLEDGER, KAFKA, RAFTMQ, SYSTEMS,
-                       WORKLOADS, Kind, Workload)
+from workloads import APACHE, BASELINE, DLEDGER, KAFKA, RAFTMQ, SYSTEMS, WORKLOADS, Kind, Workload
 
 UNSETTLED, WITH_FAILURES, DISTURBED, ABSENT = "†", "‡", "§", "–"
 NOTES = {UNSETTLED: "The load did not settle within the warm-up.",
@@ -17,10 +16,6 @@ NOTES = {UNSETTLED: "The load did not settle within the warm-up.",
 PUBLISHED = [name for name in SYSTEMS if name not in (BASELINE, DLEDGER)]
 COMPARED = [name for name, workload in WORKLOADS.items()
             if APACHE in workload.systems and not workload.rate and not workload.kind.stock]
-HEADLINE = {"pipelined": "1 KiB, 1,024 in flight", "sync": "1 KiB, 64 synchronous senders",
-            "batch": "100 B in batches, 4,096 in flight", "txn": "Transactions, 512 in flight"}
-GUARANTEES = {RAFTMQ: "synced to disk on 2 of 3", APACHE_REPLICATED: "in memory on 2 of 3",
-              KAFKA: "in memory on all in sync, at least 2", APACHE: "in memory on 1"}
 # A workload of raftmq, and the one that it is held against.
 COSTS = {"groups15": "groups1", "secured": "open", "queues": "pipelined", "distant-sync": "sync"}
 
@@ -66,14 +61,6 @@ def cells(run: Run, wanted: Callable[[Workload], object]) -> Iterator[tuple[str,
         for system in PUBLISHED:
             if wanted(workload) and not workload.kind.stock and (name, system) in run.cells:
                 yield workload.title, SYSTEMS[system], run.cells[name, system]
-
-
-def pipelined(run: Run) -> str:
-    rows = [[title, *(median(run.cells.get((name, system))) for system in GUARANTEES)]
-            for name, title in HEADLINE.items()]
-    subject = "Messages per second: one open group, pipelining generator"
-    return noted(markdown([subject, *(SYSTEMS[system] for system in GUARANTEES)],
-                          [["An acknowledged message is", *GUARANTEES.values()], *rows]))
 
 
 def throughput(run: Run) -> str:
@@ -145,8 +132,9 @@ def disk(run: Run) -> str:
 
 def setting(run: Run) -> str:
     machine = run.machine
+    kafka = f" and Kafka {jars.KAFKA_VERSION}" * any(system == KAFKA for _, system in run.cells)
     return (f"Measured at commit {run.programs[RAFTMQ]['commit'] or 'unknown'}, beside RocketMQ "
-            f"{jars.APACHE_VERSION} and Kafka {jars.KAFKA_VERSION}, on {machine['cores']} cores\n"
+            f"{jars.APACHE_VERSION}{kafka}, on {machine['cores']} cores\n"
             f"({machine['processor']}) with {machine['memoryGiB']} GiB and Linux "
             f"{machine['kernel']}.\n")
 

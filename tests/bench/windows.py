@@ -45,6 +45,7 @@ class Load:
     delivered_rate: float = 0  # To a stock client's consumer,
     delivery_p50_ms: float = 0  # and from when the sends were due.
     delivery_p99_ms: float = 0
+    mean_ms: float = 0  # Of the sends of a Java driver.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,6 +63,12 @@ class Timing:
     jvm_warm_up_min: int = 40  # A cold JVM can be steadily slow for three windows.
     jvm_warm_up_max: int = 90
     measure: int = 30
+    apache_warm_up_min: int = 180  # Its transactions gain half between 100 and 180 s.
+
+    def for_apache(self) -> "Timing":
+        more = max(self.apache_warm_up_min - self.jvm_warm_up_min, 0)
+        return dataclasses.replace(self, jvm_warm_up_min=self.jvm_warm_up_min + more,
+                                   jvm_warm_up_max=self.jvm_warm_up_max + more)
 
     def warm_up(self, jvm: bool) -> tuple[int, int]:
         """The least and the most."""

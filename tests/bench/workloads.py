@@ -81,11 +81,10 @@ def stock(title: str, kind: Kind, others: tuple[str, ...] = (), groups: int = 3,
 
 
 WORKLOADS = {
-    "stock": stock("Transactions", Kind.STOCK_TXN, (APACHE, DLEDGER), secured=True),
+    "stock": stock("Transactions", Kind.STOCK_TXN, (APACHE, APACHE_REPLICATED), secured=True),
     "stock-send": stock("Plain sends", Kind.STOCK_SEND, (APACHE, DLEDGER), secured=True),
     "stock-grpc": stock("gRPC transactions", Kind.STOCK_GRPC, (APACHE, DLEDGER), secured=True),
-    "stock-open": stock("Transactions", Kind.STOCK_TXN),
-    "stock-one": stock("Transactions", Kind.STOCK_TXN, groups=1),
+    "stock-one": stock("Transactions", Kind.STOCK_TXN, (SINGLE,), groups=1),
     # Longer, because an index that compacts does so late and seldom.
     "batch": Workload("batches of 32 × 100 B, 8 × 16", Kind.SEND, ALL, 8, 16, size=100, batch=32,
                       length=1.5, kafka_linger_ms=1, optional=(SINGLE,)),
@@ -119,4 +118,13 @@ WORKLOADS = {
     "idle1": Workload("1 group", Kind.IDLE, length=1 / 3),
     "idle15": Workload("15 groups", Kind.IDLE, groups=15, length=1 / 3),
     "idle64": Workload("64 groups", Kind.IDLE, groups=64, length=1 / 3),
+}
+
+# The README's cells, which can be measured and published by themselves, and what each keeps safe.
+HEADLINE = {
+    ("stock-one", SINGLE): ("raftmq, one node", "on disk"),
+    ("stock", APACHE): ("RocketMQ, one broker", "in memory"),
+    ("stock-one", RAFTMQ): ("raftmq, three nodes, one group", "on 2 disks"),
+    ("stock", RAFTMQ): ("raftmq's default: three groups, secured", "on 2 disks"),
+    ("stock", APACHE_REPLICATED): ("RocketMQ, `SYNC_MASTER` and two slaves", "in 2 memories"),
 }

@@ -165,10 +165,13 @@ class Tables(unittest.TestCase):
         run = whole_run()
         for system, rate, seconds in ((RAFTMQ, 4000, 2), (BASELINE, 2000, 5), (APACHE, 8000, 3)):
             run.cells["stock", system] = cell(
-                rate, paced=windows(1000, 1000, server_user=seconds, flushes=10000))
-        self.assertEqual(row(stock_tables.headline(run), "Transactions per second")[1:],
-                         ["4,000", "–", "8,000"])
-        self.assertEqual(row(stock_tables.paced(run), "Transactions | RocketMQ ×1")[2:7],
+                rate, paced=windows(1000, 1000, server_user=seconds, flushes=10000),
+                usage={"server_user": 4}, busiest_share=0.5, private_megabytes=70)
+        self.assertEqual(row(stock_tables.headline(run), "RocketMQ, one broker")[2:],
+                         ["8,000", "1", "50", "70"])
+        self.assertIn("stock/apache3: not measured", objections(run, headline=True))
+        paced = stock_tables.paced(run, of_headline=True)
+        self.assertEqual(row(paced, "Transactions | RocketMQ, one broker")[2:7],
                          ["1, 1", "0, 0", "0.60", "0.0", "2.0"])
         self.assertEqual([row(tables.gate(run), f"stock | {unit}")[-2:]
                           for unit in ("per s", "cores, paced")],
