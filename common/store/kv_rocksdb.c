@@ -401,8 +401,9 @@ static enum status prepare_for(struct rocks *rocks, const struct kv_batch *batch
             once_prepare(&rocks->once, rocks->path, &failure);
         }
     }
+    bulk_note(&rocks->bulk, rocks->kv.bulk_prefix, batch);
     if (failure == NULL && may_change_options(rocks)) {
-        bulk_before_write(&rocks->bulk, rocks->db, rocks->kv.bulk_prefix, batch, &failure);
+        bulk_before_write(&rocks->bulk, rocks->db, &failure);
     }
     return failure == NULL ? STATUS_OK : write_status_of(rocks, failure);
 }

@@ -27,8 +27,7 @@ static void separate(struct bulk_rows *bulk, rocksdb_t *db, bool wanted, char **
     }
 }
 
-void bulk_before_write(struct bulk_rows *bulk, rocksdb_t *db, uint8_t prefix,
-                       const struct kv_batch *batch, char **failure)
+void bulk_note(struct bulk_rows *bulk, uint8_t prefix, const struct kv_batch *batch)
 {
     size_t at = 0;
     struct kv_change change;
@@ -39,11 +38,42 @@ void bulk_before_write(struct bulk_rows *bulk, rocksdb_t *db, uint8_t prefix,
         if (change.type == KV_PUT) {
             bulk->written |= change.value.size >= KV_BULK_SIZE_MIN;
         } else {
-            bulk->pushes_left = LEVELS;
+            bulk->pushes = 0;
         }
     }
+}
+
+void bulk_before_write(struct bulk_rows *bulk, rocksdb_t *db, char **failure)
+{
     if (bulk->written) {
         separate(bulk, db, true, failure);
+    }
+}
+
+/* Whether the store's files hold bulk rows, deleted ones included. */
+static bool has_rows(rocksdb_t *db, const char *from, const char *to, char **failure)
+{
+    const size_t key_size = 1;
+    uint64_t blob_files = 0;
+    uint64_t in_tables = 0;
+    (void)rocksdb_property_int(db, "rocksdb.num-blob-files", &blob_files);
+    rocksdb_approximate_sizes(db, 1, &from, &key_size, &to, &key_size, &in_tables, failure);
+    return *failure == NULL && (blob_files > 0 || in_tables >= KV_BULK_SIZE_MIN);
+}
+
+/* A deletion frees a value only when it reaches that row's level. The tables hold just small
+ * references, so they may never grow enough for RocksDB to compact them by itself. */
+static void push_deletions_down(struct bulk_rows *bulk, rocksdb_t *db, uint8_t prefix,
+                                char **failure)
+{
+    const char from = (char)prefix;
+    const char to = (char)(prefix + 1);
+    if (bulk->flushes_to_wait > 0) {
+        bulk->flushes_to_wait--;
+    } else if (bulk->pushes < LEVELS && has_rows(db, &from, &to, failure)) {
+        bulk->pushes++;
+        bulk->flushes_to_wait = FLUSHES_PER_PUSH - 1;
+        rocksdb_suggest_compact_range(db, &from, 1, &to, 1, failure);
     }
 }
 
@@ -51,11 +81,7 @@ void bulk_after_flush(struct bulk_rows *bulk, rocksdb_t *db, uint8_t prefix, cha
 {
     separate(bulk, db, bulk->written, failure);
     bulk->written = false;
-    // A deletion frees a value only when it reaches that row's level. The tables hold just small
-    // references, so they may never grow enough for RocksDB to compact them by itself.
-    if (*failure == NULL && bulk->pushes_left > 0 && ++bulk->flushes % FLUSHES_PER_PUSH == 0) {
-        const char bounds[] = {(char)prefix, (char)(prefix + 1)};
-        bulk->pushes_left--;
-        rocksdb_suggest_compact_range(db, &bounds[0], 1, &bounds[1], 1, failure);
+    if (*failure == NULL && prefix != 0) {
+        push_deletions_down(bulk, db, prefix, failure);
     }
 }

@@ -11,15 +11,18 @@
 struct bulk_rows {
     bool separating; /* Flushes write large values to blob files. */
     bool written;    /* A bulk row was put since the last flush. */
-    unsigned flushes;
-    unsigned pushes_left; /* By how many more levels deletions of bulk rows are pushed down. */
+    /* By how many levels the latest deletion of bulk rows has been pushed down. A store that has
+     * just been opened may have an unfinished one. */
+    unsigned pushes;
+    unsigned flushes_to_wait; /* Before the next push. */
 };
 
 void bulk_set_options(rocksdb_options_t *options);
 
-/* Call before a batch is written. `prefix` may be 0. Sets *failure to RocksDB's error. */
-void bulk_before_write(struct bulk_rows *bulk, rocksdb_t *db, uint8_t prefix,
-                       const struct kv_batch *batch, char **failure);
+/* Call with each batch that is to be written. `prefix` may be 0. */
+void bulk_note(struct bulk_rows *bulk, uint8_t prefix, const struct kv_batch *batch);
+/* Call between that and the write. Sets *failure to RocksDB's error. */
+void bulk_before_write(struct bulk_rows *bulk, rocksdb_t *db, char **failure);
 /* Call after each successful flush. Sets *failure likewise. */
 void bulk_after_flush(struct bulk_rows *bulk, rocksdb_t *db, uint8_t prefix, char **failure);
 

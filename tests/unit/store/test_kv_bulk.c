@@ -55,6 +55,14 @@ static size_t rows_in(const char *name)
     return size / KV_BULK_SIZE_MIN;
 }
 
+static size_t table_count(void)
+{
+    glob_t found = files_like("*.sst");
+    size_t count = found.gl_pathc;
+    globfree(&found);
+    return count;
+}
+
 static int setup(void **state)
 {
     (void)state;
@@ -152,6 +160,32 @@ static void compactions_leave_them_in_place_and_free_the_deleted_ones(void **sta
     }
 }
 
+static void a_deletion_frees_them_although_the_store_is_reopened_first(void **state)
+{
+    (void)state;
+    uint8_t from[KEY_SIZE];
+    uint8_t to[KEY_SIZE];
+    for (uint32_t number = 0; number < 8; number++) { // So many flushes start a compaction.
+        put(BULK, number, number + 1);
+    }
+    for (int tries = 0; table_count() > 1; tries++) {
+        assert_in_range(tries, 0, TRIES_MAX);
+        usleep(100000);
+    }
+    struct kv_batch *batch = kv_batch_new();
+    kv_set_bulk_prefix(kv, 0); // As if the process ended before it acted on the deletion.
+    kv_batch_delete_range(batch, key_of(BULK, 0, from), key_of(BULK, 7, to));
+    flush(batch);
+    assert_int_equal(reopen(), STATUS_OK);
+    kv_set_bulk_prefix(kv, BULK);
+    flush(kv_batch_new());
+    for (int tries = 0; rows_in("*.blob") > 1; tries++) {
+        assert_in_range(tries, 0, TRIES_MAX);
+        usleep(100000);
+    }
+    assert_int_equal(get(7), STATUS_OK);
+}
+
 static void only_a_store_that_is_being_given_them_writes_blob_files(void **state)
 {
     (void)state;
@@ -227,6 +261,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(compactions_leave_them_in_place_and_free_the_deleted_ones),
+        TEST(a_deletion_frees_them_although_the_store_is_reopened_first),
         TEST(only_a_store_that_is_being_given_them_writes_blob_files),
         TEST(a_flipped_or_missing_blob_file_is_corruption),
         TEST(tables_and_blob_files_are_written_through_a_pacer_that_yields),
