@@ -173,7 +173,7 @@
       "{groups}: retention is blocked, so the disks keep filling",                                 \
       "Add disk space[, or set fileReservedTimeMs={freeingAge}ms and reload, which deletes all "   \
       "messages older than {freeingMs}].")                                                         \
-    X(SENDS_FORBIDDEN, "sends-forbidden", WARNING, "settings",                                     \
+    X(SENDS_FORBIDDEN, "sends-forbidden", WARNING, "permission",                                   \
       "{groups}: brokerPermission or routePermission forbids sends, so producers find no queue "   \
       "there",                                                                                     \
       "Unless a migration needs this, run `raftmq config set brokerPermission=6 "                  \
