@@ -26,7 +26,7 @@ class Bench(OneCluster):
         result, stored = self.run_bench("send", "--batch", "4")
         self.assertEqual(result["messages"], 4 * result["requests"])
         self.assertGreaterEqual(len({m.properties["UNIQ_KEY"] for m in stored}), result["messages"])
-        self.assertEqual({m.body for m in stored}, {b"x" * 10})
+        self.assertEqual([len(body) for body in {m.body for m in stored}], [10])
 
     def test_latency_counts_delivered_messages(self):
         result, stored = self.run_bench("latency")

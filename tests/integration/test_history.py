@@ -8,7 +8,7 @@ import unittest
 
 from archives import DirectoryArchive
 from cluster import wait_for
-from findings import expect_finding
+from findings import of_doctor, of_status, wait_findings
 from mirroring import Mirror, essence
 from operations import call
 from remoting import messages, pull, read_queue
@@ -201,8 +201,11 @@ class InAnArchive(History, unittest.TestCase):
         cluster.kill(3)
         cluster.node_settings[3].update(archiveUrl="", archiveKeyFile="")
         cluster.start(3)
-        expect_finding(cluster, "history-unreadable", "settings-differ",
-                       says=f"node 3 cannot read the history of {A}")
+        says = f"node 3 cannot read the history of {A}"
+        wait_findings(lambda: of_status(cluster.cli), "history-unreadable", says=says)
+        # Only doctor compares the nodes' settings.
+        wait_findings(lambda: of_doctor(cluster.cli), "history-unreadable", "settings-differ",
+                      says=says)
 
 
 if __name__ == "__main__":
