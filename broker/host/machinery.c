@@ -80,8 +80,9 @@ void machinery_stop(struct machinery *machinery)
     uv_run(&machinery->loop, UV_RUN_DEFAULT);
     ASSERT(uv_loop_close(&machinery->loop) == 0);
     loop_pool_free(machinery->pool);
-    for (struct list *link; (link = list_pop(&machinery->disks)) != NULL;) {
-        struct disk *disk = CONTAINER_OF(link, struct disk, link);
+    LIST_FOREACH(at, &machinery->disks)
+    {
+        struct disk *disk = CONTAINER_OF(at, struct disk, link);
         disk_budget_free(disk->budget);
         free(disk);
     }

@@ -1,6 +1,7 @@
 /* How much of a disk's time background I/O gets, on a simulated clock. */
 #include "tests/support/test.h"
 
+#include "common/base/min_max.h"
 #include "common/loops/disk_share.h"
 
 #define MS UINT64_C(1000000)
@@ -33,7 +34,7 @@ static uint64_t run(uint64_t piece_ns, unsigned parallel, uint64_t sync_ns)
         disk_share_note_sync(&share, usual_ns, now_ns);
         disk_share_note_sync(&share, sync_ns, now_ns);
     }
-    return 100 * busy_ns / (now_ns - began_ns);
+    return 100 * busy_ns / u64_max(now_ns - began_ns, 1);
 }
 
 static void nothing_is_held_back_while_syncs_are_quick(void **state)
