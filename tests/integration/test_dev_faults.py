@@ -36,7 +36,8 @@ class DevFaults(unittest.TestCase):
             self.assertEqual(self.logged(dev, r"dropped a commit.*=(\d+)", len(dropped)), dropped)
             for i in dropped:
                 end(broker, halves[i], check=True)
-        self.assertEqual(len(dev.tail("T", "--last", 100)), COUNT)
+        # A commit by check-back is acknowledged with its claim, and visible one entry later.
+        wait_for("every message", lambda: len(dev.tail("T", "--last", 100)) == COUNT)
         return dropped
 
     def test_a_seed_drops_commits_and_redelivers_pulls_and_pops(self):
