@@ -12,14 +12,12 @@
 
 static void update_links(struct replica_host *host)
 {
-    struct replica_known known[REPLICA_KNOWN_MAX];
-    uint64_t ids[REPLICA_KNOWN_MAX];
-    uint64_t version = 0;
-    size_t count = replica_known(host->replica, known, &version);
-    if (version == host->linked_version) {
+    if (replica_known_version(host->replica) == host->linked_version) {
         return;
     }
-    host->linked_version = version;
+    struct replica_known known[REPLICA_KNOWN_MAX];
+    uint64_t ids[REPLICA_KNOWN_MAX];
+    size_t count = replica_known(host->replica, known, &host->linked_version);
     for (size_t i = 0; i < count; i++) {
         ids[i] = known[i].server.id;
     }

@@ -228,6 +228,15 @@ static uint64_t find_in(const struct log_entries *entries, size_t chunk, uint64_
 
 uint64_t log_entries_find(const struct log_entries *entries, uint64_t position)
 {
+    // Most reads are of the newest entries, and each step of a search misses the processor's cache.
+    enum { NEWEST = 8 };
+    for (uint64_t next = entries->next_index;
+         next > entries->first_index && entries->next_index - next < NEWEST; next--) {
+        struct log_place place = place_at(entries, next - 1);
+        if (log_place_position(&place) <= position) {
+            return next - 1;
+        }
+    }
     size_t low = 0;
     size_t high = entries->first_index < entries->next_index ? entries->chunk_count : 0;
     while (low < high) { // Chunks below low begin at or before the position.

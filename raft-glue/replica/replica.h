@@ -178,6 +178,7 @@ struct replica_known {
 };
 size_t replica_known(const struct replica *replica, struct replica_known to[REPLICA_KNOWN_MAX],
                      uint64_t *version);
+uint64_t replica_known_version(const struct replica *replica);
 bool replica_knows(const struct replica *replica, uint64_t id);
 /* Index of the newest change of membership that is known; *pending: it is not committed. */
 uint64_t replica_change_index(const struct replica *replica, bool *pending);

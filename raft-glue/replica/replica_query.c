@@ -120,6 +120,11 @@ bool replica_awaits_one_entry(const struct replica *replica)
     return replica_raft_state(replica) == RAFT_LEADER && replica_uncommitted(replica) == 1;
 }
 
+uint64_t replica_known_version(const struct replica *replica)
+{
+    return replica->members_version;
+}
+
 size_t replica_known(const struct replica *replica, struct replica_known to[REPLICA_KNOWN_MAX],
                      uint64_t *version)
 {

@@ -31,8 +31,8 @@ struct live_value {
 /* If only `node` is set and the rest is zero, every key has the node's configured value. */
 struct live_settings {
     const struct settings *node; /* The node's own configuration. Borrowed. */
-    /* The first log index that had not been applied when the values were last read. */
-    uint64_t unread_index;
+    /* One more than machine_items_version() was when the values were last read. */
+    uint64_t unread_version;
     struct live_value values[LIVE_KEYS];
 };
 

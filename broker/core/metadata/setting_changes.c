@@ -51,9 +51,9 @@ static void read_values(struct broker *broker)
 
 void setting_changes_follow(struct broker *broker)
 {
-    uint64_t unread_index = machine_applied_index(broker->machine) + 1;
-    if (broker->live.unread_index != unread_index) {
-        broker->live.unread_index = unread_index;
+    uint64_t unread_version = machine_items_version(broker->machine) + 1;
+    if (broker->live.unread_version != unread_version) {
+        broker->live.unread_version = unread_version;
         read_values(broker);
     }
     // A proposal may be rejected or dropped, so the template topic is proposed again until it

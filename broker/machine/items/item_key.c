@@ -16,8 +16,15 @@ struct item_key item_key(enum item_kind kind, struct slice name)
 
 struct item_key life_key(enum item_kind kind, struct slice name)
 {
-    const struct item_key subject = item_key(kind, name);
-    return item_key(ITEM_LIFE, item_key_slice(&subject));
+    ASSERT(name.size + 1 < ITEM_KEY_MAX);
+    struct item_key key; // Built in one step, because every transaction needs one.
+    key.size = 2 + name.size;
+    key.bytes[0] = ITEM_LIFE;
+    key.bytes[1] = (uint8_t)kind;
+    if (name.size > 0) {
+        memcpy(key.bytes + 2, name.data, name.size);
+    }
+    return key;
 }
 
 struct slice deletion_subject(struct slice key)

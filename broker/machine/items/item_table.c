@@ -43,6 +43,7 @@ struct item *item_table_add(struct item_table *table, struct slice key, uint64_t
         memcpy(item->bytes + key.size, value.data, value.size);
     }
     item->sequence = sequence;
+    table->version++;
     item->present = present;
     item->value = slice_of(item->bytes + key.size, value.size);
     map_put(&table->items, &item->node, slice_of(item->bytes, key.size));
@@ -71,6 +72,7 @@ static size_t slot_after(const struct item_order *order, uint64_t after)
 
 void item_table_remove(struct item_table *table, struct item *item)
 {
+    table->version++;
     struct item_order *order = &table->orders[item_class_of(item->node.key)];
     struct item_slot *slot = &order->slots[slot_after(order, item->sequence - 1)];
     ASSERT(slot->item == item);

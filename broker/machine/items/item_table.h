@@ -27,6 +27,7 @@ struct item_table {
     size_t size;       /* The total size of all keys and values, in bytes. */
     uint64_t sequence; /* The last sequence number assigned to an item. */
     struct list dirty; /* Items that the next checkpoint writes. */
+    uint64_t version;  /* Counts the additions and removals since the start. */
 };
 
 void item_table_close(struct item_table *table);

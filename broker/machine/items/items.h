@@ -122,6 +122,8 @@ static inline uint64_t machine_lineage_id(const struct machine *machine)
     const struct item *item = machine_item_find(machine, slice_of(&(uint8_t){ITEM_LINEAGE}, 1));
     return item == NULL ? 0 : item->stamp;
 }
+/* Grows whenever an item is stored or dropped. It is not replicated. */
+uint64_t machine_items_version(const struct machine *machine);
 /* The item of a class with the lowest sequence number above `after`; NULL if there is none. */
 struct item *machine_item_next(const struct machine *machine, enum item_class class,
                                uint64_t after);

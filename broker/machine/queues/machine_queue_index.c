@@ -65,6 +65,9 @@ static uint32_t parts_rank(const struct queue_index *index, int64_t offset)
 {
     uint32_t low = 0;
     uint32_t high = index == NULL ? 0 : index->count;
+    if (high > 0 && index->items[high - 1]->first <= offset) {
+        return high; // Most pulls read the end of the queue.
+    }
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
         if (index->items[middle]->first <= offset) {

@@ -29,6 +29,11 @@ bool item_subject_exists(const struct machine *machine, struct slice key)
     return map_find(table, slice_from(key, 1)) != NULL;
 }
 
+uint64_t machine_items_version(const struct machine *machine)
+{
+    return machine->items.version;
+}
+
 struct item *machine_item_find(const struct machine *machine, struct slice key)
 {
     struct map_node *node = map_find(&machine->items.items, key);
