@@ -1,11 +1,11 @@
-# Finds C-Raft as PkgConfig::RAFT. Older releases are unsafe: see docs/decisions/0002.
+# Finds C-Raft as PkgConfig::RAFT. Older releases are unsafe: see docs/internals/decisions/0002.
 
 pkg_check_modules(RAFT IMPORTED_TARGET raft>=0.22.1)
 if(NOT RAFT_FOUND)
   execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --modversion raft ERROR_QUIET
                   OUTPUT_VARIABLE found OUTPUT_STRIP_TRAILING_WHITESPACE)
   if(found)
-    set(problem "This host has ${found}, which is unsafe (docs/decisions/0002-driving-c-raft.md).")
+    set(problem "This host has ${found}, which is unsafe (docs/internals/decisions/0002-driving-c-raft.md).")
   else()
     set(problem "This host has none.")
   endif()

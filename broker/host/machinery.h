@@ -1,4 +1,4 @@
-/* What the groups of a node share: the threads that run their loops (docs/decisions/0080), and the
+/* What the groups of a node share: the threads that run their loops (decision 0080), and the
  * connections that carry their heartbeats and their calls to all other groups (0081). Main thread,
  * unless stated. */
 #ifndef BROKER_HOST_MACHINERY_H

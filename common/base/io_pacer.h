@@ -1,4 +1,4 @@
-/* The port through which background work shares a disk with the Raft logs (docs/decisions/0122).
+/* The port through which background work shares a disk with the Raft logs (decision 0122).
  *
  * The work brackets each piece of its I/O with io_pacer_begin() and io_pacer_end(). Any thread but
  * a loop's, because io_pacer_begin() may sleep. A NULL pacer never waits. */

@@ -1,4 +1,4 @@
-/* The rule by which background I/O gives way to the Raft logs on one disk (docs/decisions/0122).
+/* The rule by which background I/O gives way to the Raft logs on one disk (decision 0122).
  *
  * Slow syncs build up pressure, which fades with time. Under pressure, the disk rests after
  * background I/O in proportion to how long that took. The budget is thus a share of the disk's

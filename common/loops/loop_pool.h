@@ -1,5 +1,5 @@
 /* A node may host far more broker groups than it has cores, and each group has a libuv loop. The
- * pool runs all these loops on a few threads (docs/decisions/0080).
+ * pool runs all these loops on a few threads (decision 0080).
  *
  * A loop's place in the pool is its seat, and a turn is one non-blocking run of the loop. Whichever
  * thread is free runs a loop's next turn, and never two at once, so the loop's state needs no lock;

@@ -1,6 +1,6 @@
 /* The requests that raftmq adds to the protocol, declared once. Their codes, names, dispatch,
- * rights, fuzz target and docs/requests.md follow from EXTENSION_TABLE. To add one, add its row and
- * write its handler. Pure; any thread.
+ * rights, fuzz target and docs/reference/requests.md follow from EXTENSION_TABLE. To add one, add
+ * its row and write its handler. Pure; any thread.
  *
  *   SERVED(name, number, place, right, resource, changes, traits, handler, fields, effect)
  *   OTHER(name, number, receiver, fields, effect)
@@ -34,7 +34,8 @@
         "Makes this replica the only member, or stops waiting for an absent voter")                \
     SERVED(ACCEPT_REVERT, 7105, LEADER, ACL_UPDATE, CLUSTER, MESSAGES, 0, process_accept_revert,   \
         "",                                                                                        \
-        "Logs a [fork](decisions/0098-a-fork-corrects-its-consumers.md). Returns `tooLate` if "   \
+        "Logs a [fork](../internals/decisions/0098-a-fork-corrects-its-consumers.md). "            \
+        "Returns `tooLate` if "                                                                    \
         "messages were stored since the restart, before any fork")                                 \
     SERVED(TXN_LIST, 7110, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_txn_list,                 \
         "`state`, `producerGroup`, `max`, `after`",                                                \
@@ -268,7 +269,8 @@
         "Returns this replica's last hour in slots of 10 s: `time`, `led`, `stored`, "             \
         "`delivered` and `commitLatency`. Empty with `httpPort=0`")                                \
     SERVED(REVOKE, 7284, LEADER, ACL_ALL, NODE, NOTHING, 0, process_revoke,                        \
-        "`target`; body: a [REVOKE operation](storage.md#windows-and-recalls) without a "          \
+        "`target`; body: a [REVOKE operation](../internals/storage.md#windows-and-recalls) "       \
+        "without a "                                                                               \
         "position",                                                                                \
         "From another broker group: bans and removes the copies of a recalled timer. "             \
         "ILLEGAL_OPERATION if one has fired")                                                      \

@@ -1,6 +1,6 @@
 /* The log's part in repairing corrupt frames: finding a gap of unreadable entries, proving that two
  * logs hold the same entries, and writing a peer's frames in place
- * (docs/decisions/0028-repair-frames-in-place.md). Loop thread only. */
+ * (decision 0028). Loop thread only. */
 #ifndef RAFT_GLUE_LOG_LOG_REPAIR_H
 #define RAFT_GLUE_LOG_LOG_REPAIR_H
 

@@ -4,7 +4,7 @@
  * zeros follows: so in a recycled file, too, the place behind the last byte reads as zeros.
  *
  * A block's first write changes the file's extents, which the sync then has to store too. So a
- * small write that reaches new blocks takes zeros along for those after it (docs/decisions/0027).
+ * small write that reaches new blocks takes zeros along for those after it (decision 0027).
  */
 #ifndef RAFT_GLUE_LOG_LOG_STAGE_H
 #define RAFT_GLUE_LOG_LOG_STAGE_H

@@ -1,5 +1,5 @@
 /* One connection from a node to each other node, which carries the heartbeats of all their idle
- * groups together (docs/decisions/0081).
+ * groups together (decision 0081).
  *
  * It carries only notes (replica_wire.h), such as "repeat the last message of this group's own
  * link", and it may lose any of them. It has a loop of its own, so no group can hold it up. */

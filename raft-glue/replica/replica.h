@@ -3,7 +3,7 @@
  *
  * It is told what happened (a message, the time, a finished write) and says what there is to do;
  * replica_host.c does it on a libuv loop, the simulator on a virtual clock. Obeys the rules R1-R24
- * of docs/decisions/0002-driving-c-raft.md. After each call that may have changed something the
+ * of decision 0002. After each call that may have changed something the
  * caller looks at replica_disk_take(), replica_load_take() and replica_due_ms(). One thread. */
 #ifndef RAFT_GLUE_REPLICA_REPLICA_H
 #define RAFT_GLUE_REPLICA_REPLICA_H

@@ -3,7 +3,7 @@
  * Corruption of the latest writes looks like a torn write and is truncated at a start, although the
  * entries may have been committed with this replica's acknowledgement. Until it provably has them
  * again, the replica backs only a candidate that provably has them. The caution is stored with the
- * vote and has no timeout (docs/decisions/0026-a-cut-log-asks-before-it-votes.md). */
+ * vote and has no timeout (decision 0026). */
 #include "raft-glue/replica/replica_internal.h"
 #include "raft-glue/state/replica_configuration.h"
 #include "raft-glue/state/restored_caution.h"

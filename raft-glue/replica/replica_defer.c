@@ -3,7 +3,7 @@
  * An append costs a follower a wake-up, a write and a sync, whatever its size. So a follower that
  * was not part of the latest commit gets at most one small append per period, with all entries
  * since the last. To Raft this is a slow link. If the other follower pauses, the deferred one
- * commits the next entry and they swap (docs/decisions/0106-fewer-rounds.md). */
+ * commits the next entry and they swap (decision 0106). */
 #include "raft-glue/replica/replica_internal.h"
 
 enum {

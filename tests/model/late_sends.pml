@@ -1,4 +1,4 @@
-/* A send at a replica that does not lead, and a later send with the same key (docs/decisions/0003).
+/* A send at a replica that does not lead, and a later send with the same key (decision 0003).
  *
  * The client sends "paid" there. After a timeout it repeats that at the leader and sends "shipped".
  * The replica may be frozen or without a leader meanwhile. A client may also send one-way, or exit

@@ -1,4 +1,4 @@
-/* One transaction in a producer group that two services share (docs/decisions/0109).
+/* One transaction in a producer group that two services share (decision 0109).
  *
  * Two instances of the transaction's own service answer from its database. A stranger answers every
  * check with "rollback". The model ends where a rollback is logged: transactions.pml has the rest.

@@ -1,4 +1,4 @@
-/* One transaction in three broker groups (docs/decisions/0030, 0048, 0083 and 0084).
+/* One transaction in three broker groups (decisions 0030, 0048, 0083 and 0084).
  *
  * A step is one log entry of one group, or one event at the application. Raft makes an entry atomic
  * and durable, so a failover loses only the leader's round of claims. Half messages, decisions and

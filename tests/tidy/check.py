@@ -21,7 +21,7 @@ LINE_MAX = 100
 FUNCTION_MAX = 70
 
 # Folder: what it may include of ours (prefixes), and which libraries' headers. The first match
-# counts, so the narrower folder comes first. See docs/ARCHITECTURE.md.
+# counts, so the narrower folder comes first. See docs/internals/architecture.md.
 BASE = ["common/base/"]
 LAYERS = [
     ("common/base/", BASE, ["xxhash.h"]),

@@ -23,7 +23,7 @@ NAMED_PAGE = re.compile(r"\bdocs/[\w/-]+\.md\b")
 RELEASED_PAGES = """
     agent cli console containers deploy grpc guarantees helm limits monitoring older-levels
     performance platforms properties protocol recovery retention scaling security settings
-    storage upgrade
+    storage upgrade decisions/0002-driving-c-raft
 """.split()
 
 

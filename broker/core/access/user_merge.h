@@ -1,5 +1,5 @@
 /* Merges two copies of a user that were changed independently. Each part of the user has a stamp
- * (its time of change), and the later part wins (docs/decisions/0093). Pure. */
+ * (its time of change), and the later part wins (decision 0093). Pure. */
 #ifndef BROKER_CORE_ACCESS_USER_MERGE_H
 #define BROKER_CORE_ACCESS_USER_MERGE_H
 

@@ -16,7 +16,7 @@ WARN_UNUSED enum status offset_commit_propose(struct broker *broker,
  * pull repeats it. */
 void offset_commit_carry(struct broker *broker, const struct offset_commit *commit);
 
-/* The same for a client's explicit commit, which may also lower the offset (docs/decisions/0031).
+/* The same for a client's explicit commit, which may also lower the offset (decision 0031).
  * The queue must exist. Further errors: STATUS_NO_LEADER  it would, but this replica is out of
  * touch with its group. */
 WARN_UNUSED enum status offset_set_propose(struct broker *broker,

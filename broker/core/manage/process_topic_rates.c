@@ -1,4 +1,5 @@
-/* RAFTMQ_TOPIC_RATES (7286): what this replica has counted of one topic. See docs/requests.md. */
+/* RAFTMQ_TOPIC_RATES (7286): what this replica has counted of one topic. See
+ * docs/reference/requests.md. */
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/manage/viewer.h"

@@ -1,5 +1,5 @@
 /* Keeps consumers from continuing at a queue offset that has come to mean other messages
- * (docs/decisions/0098).
+ * (decision 0098).
  *
  * A fork is an event, such as a restore, after which queue offsets are given out again
  * (machine/consumers/fork.h). A pulling consumer keeps its position (the next offset to pull) in

@@ -1,6 +1,6 @@
 /* Notices that the whole broker group has reverted to an earlier state, as when all hosts are
  * restored from snapshots. The leader then logs a FORK, which corrects the consumers' offsets
- * (docs/decisions/0098).
+ * (decision 0098).
  *
  * No replica can tell by itself, because all of them agree. The evidence comes from a consumer, a
  * nameserver, the archive or an operator. Leader only, from feature level 4 on. Loop thread

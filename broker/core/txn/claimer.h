@@ -1,6 +1,6 @@
 /* A client's retry can leave the same half message in two broker groups, as "twins". So before a
  * commit by check-back or by an operator becomes visible, the claimer asks the other groups for the
- * right to deliver it. That request is a "claim" (docs/decisions/0030).
+ * right to deliver it. That request is a "claim" (decision 0030).
  *
  * Open claims are replicated state and every step can be repeated, so a new leader starts over. The
  * claimer passes over the open claims in windows, lowest position first, so that claims that must

@@ -1,5 +1,5 @@
 /* A fork is a moment after which queue offsets are given out again, so the offsets that consumers
- * remember may mean other messages (docs/decisions/0098).
+ * remember may mean other messages (decision 0098).
  *
  * A restore, a promotion or an unsafe recovery forks every queue of the broker group at its end. A
  * topic that takes the name of a deleted topic forks at offset 0. The queue is then watched for a

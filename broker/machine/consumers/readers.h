@@ -1,5 +1,5 @@
 /* Which consumer groups read a topic anywhere in the cluster, from feature level 4 on
- * (docs/decisions/0092). Loop thread only. */
+ * (decision 0092). Loop thread only. */
 #ifndef BROKER_MACHINE_CONSUMERS_READERS_H
 #define BROKER_MACHINE_CONSUMERS_READERS_H
 

@@ -165,7 +165,7 @@ static bool mirror_valid(enum operation_type type, const void *body)
 #define LE(path, bytes) {INTEGER(path), .width = (bytes)}
 #define LE_RANGE(path, bytes, low, high) \
     {INTEGER(path), .width = (bytes), .min = (low), .max = (high)}
-/* Like LE, but with the label to show in docs/log-operations.md. For a union member whose own name
+/* Like LE, but with the label to show in log-operations.md. For a union member whose own name
  * would mislead there. */
 #define LE_AS(label, path, bytes) {.name = (label), .at = AT(path), .size = sizeof MEMBER(path), \
     .kind = FIELD_UNSIGNED, .width = (bytes)}

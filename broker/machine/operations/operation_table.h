@@ -1,5 +1,5 @@
 /* The log's operations, declared once. Their codecs, dispatch, forwarding rules, prefetching, fuzz
- * target and docs/log-operations.md are all generated from OPERATION_TABLE.
+ * target and docs/internals/log-operations.md are all generated from OPERATION_TABLE.
  *
  * To add an operation, declare its struct and its row here, and write its apply function. A
  * released row is part of the log's format, so a new meaning needs a new row or version, at a new

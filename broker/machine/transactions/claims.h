@@ -1,6 +1,6 @@
 /* A producer's retry can leave the same half message in several broker groups, as "twins". Before a
  * commit by check-back or by an operator is delivered, its group "claims" the transaction from the
- * others, so that only one twin is delivered (docs/decisions/0030 and 0048). This header has what
+ * others, so that only one twin is delivered (decisions 0030 and 0048). This header has what
  * claims read: the open claims, this group's commits, and the other broker groups.
  *
  * Times are log times, in milliseconds, which never decrease within one log. Pointers borrow from

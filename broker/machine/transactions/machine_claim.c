@@ -1,5 +1,5 @@
 /* Claims make sure that a transaction is delivered once, even if a client's retries stored its half
- * message in several broker groups. Such half messages are "twins". docs/decisions/0030 has the
+ * message in several broker groups. Such half messages are "twins". Decision 0030 has the
  * protocol and its proof.
  *
  * A twin gives way, that is, ends as a duplicate, only to a twin that is committed or has an open

@@ -1,4 +1,4 @@
-/* The fence: the settings by which a cut-over stops an Apache broker (docs/decisions/0073). The
+/* The fence: the settings by which a cut-over stops an Apache broker (decision 0073). The
  * mirror engine and `raftmq migrate unfence` use them.
  *
  * Before the engine changes any setting, it puts a note into the key-value configuration of the

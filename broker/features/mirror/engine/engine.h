@@ -1,5 +1,5 @@
 /* The engine does the copying for the mirrors of the broker groups that this node leads
- * (docs/decisions/0073). It is a client of both the source and the local replica, and polls its
+ * (decision 0073). It is a client of both the source and the local replica, and polls its
  * requests in short steps. It keeps nothing that the group's log cannot restore, so a new leader's
  * engine can resume the work. All its I/O goes through ports.h. Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_ENGINE_H

@@ -1,5 +1,5 @@
 /* The replicated state of a broker group as the mirror of a source broker, and as the fenced source
- * of another group's mirror (docs/decisions/0071). It is all in the log, so copying survives a
+ * of another group's mirror (decision 0071). It is all in the log, so copying survives a
  * failover without a gap or a repeat. common/remoting/mirror/mirror_protocol.h has the phases and
  * records.
  *

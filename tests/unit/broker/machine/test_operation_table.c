@@ -249,7 +249,7 @@ static void the_manual_lists_them(void **state)
         describe(row->layout->fields, row->layout->form, row->layout->form == FORM_MAP, &page);
         buf_put_text(&page, row->layout->fields->kind == FIELD_END ? "an empty map |\n" : " |\n");
     }
-    generated_page_check("log-operations.md", buf_slice(&page));
+    generated_page_check("internals/log-operations.md", buf_slice(&page));
     buf_close(&page);
 }
 

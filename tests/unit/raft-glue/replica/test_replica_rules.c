@@ -1,4 +1,4 @@
-/* Each rule of docs/decisions/0002-driving-c-raft.md, shown on one real replica: what happens
+/* Each rule of decision 0002, shown on one real replica: what happens
  * without it is told there. */
 #include "tests/support/test.h"
 

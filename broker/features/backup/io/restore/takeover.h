@@ -1,5 +1,5 @@
 /* Appends the entries with which a new membership takes over a copy of another cluster's log, in a
- * new epoch (docs/decisions/0098). Both a restore and a standby's switch end this way. Blocking;
+ * new epoch (decision 0098). Both a restore and a standby's switch end this way. Blocking;
  * one thread. */
 #ifndef BROKER_FEATURES_BACKUP_IO_RESTORE_TAKEOVER_H
 #define BROKER_FEATURES_BACKUP_IO_RESTORE_TAKEOVER_H

@@ -101,7 +101,7 @@ static bool is_name(struct slice text)
 }
 
 /* Returns the topic with enough read queues to cover removed ones, which a raftmq source serves
- * until they are empty (docs/decisions/0061). */
+ * until they are empty (decision 0061). */
 static struct topic_config with_removed_queues(struct topic_config topic,
                                                const struct copier *copier)
 {

@@ -1,5 +1,5 @@
 /* A cut-over moves clients from the source to its mirror without losing a message
- * (docs/decisions/0073). It catches up while the source serves, then stops the source's writes (the
+ * (decision 0073). It catches up while the source serves, then stops the source's writes (the
  * fence), copies and verifies the rest, and makes this group serve (the switch). Any doubt before
  * the switch aborts it, which restores the source.
  *

@@ -1,5 +1,5 @@
 /* Stops an Apache broker's writes by changing its settings (the fence), and restores them
- * (docs/decisions/0073). Each old value is in the engine's logged notes before it changes:
+ * (decision 0073). Each old value is in the engine's logged notes before it changes:
  * "cutover": {"master", "members": {address: {key: value}}}. Only retiring, which is never undone,
  * reaches replicas that are not listed there. Every task first reads the settings and writes only
  * what differs, so it can be repeated. Engine thread. */

@@ -1,5 +1,5 @@
 /* The steps of a standby's cut-over or promotion, from the operator's command until its members
- * take over their copies of the source's log (docs/decisions/0099). */
+ * take over their copies of the source's log (decision 0099). */
 #include "broker/features/mirror/engine/cutover/steps.h"
 #include "common/base/lineage.h"
 #include "common/base/min_max.h"

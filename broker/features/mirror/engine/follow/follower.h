@@ -1,4 +1,4 @@
-/* Keeps the copies of the source's log on a standby's members up to date (docs/decisions/0099). The
+/* Keeps the copies of the source's log on a standby's members up to date (decision 0099). The
  * member with the longest copy reads the source, and the others read that member, so each entry
  * crosses between the sites once.
  *

@@ -1,4 +1,4 @@
-/* Copies half messages of which several may be the same message (docs/decisions/0083); those are
+/* Copies half messages of which several may be the same message (decision 0083); those are
  * called twins. Apache holds a transaction for each twin, but the local group holds one for all,
  * and withdrawing any twin ends it. So the remaining twins are then copied again. Engine thread. */
 #ifndef BROKER_FEATURES_MIRROR_ENGINE_PENDING_TWINS_H

@@ -92,7 +92,7 @@ static void the_manual_lists_them(void **state)
         }
         buf_printf(&page, " | %s | %s |\n", row->fields, row->effect);
     }
-    generated_page_check("requests.md", buf_slice(&page));
+    generated_page_check("reference/requests.md", buf_slice(&page));
     buf_close(&page);
 }
 
