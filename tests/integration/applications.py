@@ -3,6 +3,7 @@
 import itertools
 import json
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from operations import call
 from remoting import message_position, messages, send_fields
@@ -14,12 +15,12 @@ KEYS = itertools.count()
 
 
 class Stage(threading.Thread):
-    """Takes the steps of all applications in turn. Use it as a context manager."""
+    """Takes the steps of all applications side by side, so that the syncs which one waits for do
+    not make the others look absent. Use it as a context manager."""
 
     def __init__(self, cluster):
         super().__init__()
         self.cluster = cluster
-        self.lock = threading.RLock()
         self.applications = []
         self.stopping = threading.Event()
         self.error = None
@@ -41,14 +42,21 @@ class Stage(threading.Thread):
         if self.error:
             raise self.error
 
+    def step(self, application):
+        """Leaves out an application that the test is using."""
+        if application.lock.acquire(blocking=False):
+            try:
+                if application in self.applications:
+                    application.step()
+            finally:
+                application.lock.release()
+
     def run(self):
         try:
-            while not self.stopping.wait(PERIOD):
-                self.find_leaders()
-                for application in list(self.applications):
-                    with self.lock:
-                        if application in self.applications:
-                            application.step()
+            with ThreadPoolExecutor(16) as threads:
+                while not self.stopping.wait(PERIOD):
+                    self.find_leaders()
+                    list(threads.map(self.step, list(self.applications)))
         except Exception as error:  # noqa: BLE001
             self.error = error
 
@@ -61,9 +69,9 @@ class Application:
         self.connections = {}
         self.addresses = set()  # Of all that it has had.
         self.brokers = stage.cluster.group_names
-        with stage.lock:
-            self.step()
-            stage.applications.append(self)
+        self.lock = threading.RLock()
+        self.step()
+        stage.applications.append(self)
 
     def at(self, broker):
         address = self.stage.leaders.get(broker, broker)
@@ -79,7 +87,7 @@ class Application:
             self.connections.pop(broker)[1].close()
 
     def stop(self):
-        with self.stage.lock:
+        with self.lock:
             self.stage.applications.remove(self)
             for broker in list(self.connections):
                 self.disconnect(broker)
@@ -92,7 +100,7 @@ class Application:
         return self.at(broker).invoke(310, send_fields(topic, 0, properties), body, expect=None)
 
     def send(self, topic, count=1, broker="broker-a", queue=0, **properties):
-        with self.stage.lock:
+        with self.lock:
             for _ in range(count):
                 self.at(broker).send(send_fields(topic, queue, properties), b"x")
 
@@ -114,7 +122,7 @@ class Producer(Application):
         key = f"K{next(KEYS)}"
         fields = send_fields(topic, 0, {"UNIQ_KEY": key, "TRAN_MSG": "true", "PGROUP": self.group,
                                         **properties}, self.group)
-        with self.stage.lock:
+        with self.lock:
             sent = self.at(broker).send({**fields, "f": "4"}, b"x").fields
             for decision in decisions:
                 call(self.at(broker), 37, expect=None, producerGroup=self.group, msgId=key,

@@ -109,6 +109,14 @@ class Everyday(unittest.TestCase):
             def results(*arguments):
                 return [row["result"] for row in json.loads(dev.cli("group", *arguments, "-ojson"))]
 
+            def leaders():
+                status = subprocess.run([RAFTMQ, "cluster", "status", "-ojson", "-n", dev.namesrv],
+                                        capture_output=True, check=False).stdout
+                return [{replica.get("status", {}).get("leaderId") for replica in group["replicas"]}
+                        for group in json.loads(status)]
+
+            # A leader that has just handed over may not have applied the latest change yet.
+            wait_for("the preferred leaders", lambda: leaders() == [{1}, {2}, {3}])
             # The other checks judge this host too.
             findings = json.loads(subprocess.run([RAFTMQ, "doctor", "-ojson", "-n", dev.namesrv],
                                                  capture_output=True, check=False).stdout)

@@ -66,7 +66,9 @@ class Routes(TwoSites):
         self.restart(self.first, key)
         self.restart(self.second, self.second.key_file.read_text())  # The finding is in the log.
         self.assert_refused("cluster key", self.first.namesrv)
-        self.wait_row(A, "the problem", lambda row: "cluster key" in str(row["problems"]))
+        # The abort's reason shows at once, but the mirror judges the route anew.
+        self.wait_row(A, "the problem", lambda row: row.get("master") and
+                      row.get("route") == "blocked" and "cluster key" in str(row["problems"]))
         self.assertIn("cluster key", self.manual.run("cutover --dry-run", (1,)))
         self.restart(self.second, key)
         self.assert_switches()
