@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 enum {
-    /* The wait after deleting quarantined files; longer than the period at which the disk is
+    /* The wait after deleting replaced files; longer than the period at which the disk is
      * measured. */
     SETTLE_MS = 1100,
     /* A leader with a full disk waits this long before it steps down. Equal disks fill up together,
@@ -21,18 +21,18 @@ static void purge(uv_work_t *work)
     struct group_host *host = work->data;
     const struct settings *settings = host->settings;
     char path[GROUP_PATH_SIZE];
-    host->pressure.quarantined = false;
+    host->pressure.had_files = false;
     for (size_t at = 0; at < host->pressure.groups.size;) {
         const char *name = (const char *)host->pressure.groups.data + at;
         at += strlen(name) + 1;
         snprintf(path, sizeof path, "%s/%s/damaged", settings->store_path.text, name);
-        host->pressure.quarantined |= tree_exists(path);
+        host->pressure.had_files |= tree_exists(path);
     }
     group_data_path(&host->data, "damaged", path);
     if (host->pressure.may_purge && tree_exists(path)) {
         enum status status = tree_remove(path);
-        log_warn(&host->log, "deleting quarantined files to free disk space",
-                 "directory=%s result=%s", path, status_name(status));
+        log_warn(&host->log, "deleting replaced files to free disk space", "directory=%s result=%s",
+                 path, status_name(status));
     }
 }
 
@@ -42,7 +42,7 @@ static void after_purge(uv_work_t *work, int status)
     struct disk_pressure *pressure = &host->pressure;
     (void)status; // Work is never canceled.
     buf_close(&pressure->groups);
-    pressure->state = pressure->quarantined ? PRESSURE_SETTLING : PRESSURE_CONFIRMED;
+    pressure->state = pressure->had_files ? PRESSURE_SETTLING : PRESSURE_CONFIRMED;
     pressure->due_ms = clock_monotonic_ms(clock_system()) + SETTLE_MS;
 }
 
@@ -53,12 +53,12 @@ static void start_purge(struct group_host *host)
     // Quarantined files are deleted only for lack of space, and by one job at a time.
     ASSERT((pressure->over_ratio || host->disk.low) && pressure->state != PRESSURE_PURGING);
     replica_host_glance(host->replica, &view);
-    // Delete quarantined files only once the replica has recovered. Until then they may hold the
+    // Delete replaced files only once the replica has recovered. Until then they may hold the
     // last copy of an entry.
     pressure->may_purge = !view.abstaining && view.state.leader_id != 0;
     for (size_t i = 0; i < host->view->plan.count; i++) {
         const struct planned_replica *replica = &host->view->plan.replicas[i];
-        // Do not wait for the metadata group to delete its quarantined files: they are small, and
+        // Do not wait for the metadata group to delete its replaced files: they are small, and
         // it may be down for long.
         if (replica->problem[0] == '\0' && !replica->group.metadata) {
             const struct name *name = &replica->group.name;

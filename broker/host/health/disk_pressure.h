@@ -1,5 +1,5 @@
 /* What a replica does when its disk is over diskSpaceCleanForciblyRatio, before any message is
- * deleted to free space: it deletes quarantined files, tells the other members, and leaves
+ * deleted to free space: it deletes replaced files, tells the other members, and leaves
  * leadership to a member that has space. Loop thread only. */
 #ifndef BROKER_HOST_HEALTH_DISK_PRESSURE_H
 #define BROKER_HOST_HEALTH_DISK_PRESSURE_H
@@ -12,9 +12,9 @@ struct group_host;
 struct disk_pressure {
     enum {
         PRESSURE_NONE,
-        PRESSURE_PURGING,   /* Another thread is deleting quarantined files. */
+        PRESSURE_PURGING,   /* Another thread is deleting replaced files. */
         PRESSURE_SETTLING,  /* Waiting for the next measurement of the disk. */
-        PRESSURE_CONFIRMED, /* The node has no quarantined files, and still too little space. */
+        PRESSURE_CONFIRMED, /* The node has no replaced files, and still too little space. */
     } state;
     bool over_ratio;
     bool declines; /* This replica declines leadership, because another member has space. */
@@ -24,10 +24,10 @@ struct disk_pressure {
     /* Monotonic time until which another voter is assumed to have space, even if disconnected. */
     uint64_t space_until_ms;
     uint64_t due_ms;
-    bool may_purge; /* Input of the purge job: it may delete this group's quarantined files. */
+    bool may_purge; /* Input of the purge job: it may delete this group's replaced files. */
     /* Input of the purge job: the names of the node's groups, each followed by NUL. */
     struct buf groups;
-    bool quarantined; /* Result of the purge job: some group of the node had quarantined files. */
+    bool had_files; /* Result of the purge job: some group of the node had replaced files. */
     uv_work_t work;
 };
 

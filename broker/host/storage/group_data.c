@@ -80,7 +80,7 @@ enum status group_data_make_tree(const struct group_data *data, const char *name
 enum status group_data_set_store_aside(struct group_data *data)
 {
     log_error(data->log, "the state machine's store is corrupt",
-              "quarantining it in %s/damaged and rebuilding it", data->directory);
+              "moving it to %s/damaged and rebuilding it", data->directory);
     enum status status = group_data_make_tree(data, "damaged");
     return status == STATUS_OK ? group_data_replace_tree(data, "store", "damaged/store") : status;
 }

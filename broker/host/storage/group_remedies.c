@@ -204,11 +204,11 @@ enum status group_data_replace(struct group_data *data)
         return STATUS_CORRUPT; // The other voters alone are no majority, so none could lead.
     }
     log_error(data->log, "this replica's data is corrupt, resyncing",
-              "the old files are quarantined in %s/damaged, which you may delete after the resync",
+              "the replaced files are in %s/damaged, which you may delete after the resync",
               data->directory);
     enum status status = quarantine_store_and_log(data);
     if (status != STATUS_OK) {
-        return group_data_fail_on_disk(data, "cannot quarantine the corrupt data", status);
+        return group_data_fail_on_disk(data, "cannot move the corrupt data", status);
     }
     // The term and vote are deliberately not carried over. An uninitialized member is more cautious
     // than it needs to be, which is the safe side.
