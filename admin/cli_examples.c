@@ -131,7 +131,7 @@ static const struct {
     {"bench pull", "--topic load"},
     {"bench pop", "--topic load"},
     {"support-bundle", "bundle.json"},
-    {"profile set", "prod -n mq1,mq2,mq3 --credentials /etc/raftmq/admin.credentials"},
+    {"profile set", "prod -n mq1,mq2,mq3 --credentials raftmq-cluster/mq1/admin.credentials"},
     {"profile use", "prod"},
     {"profile list", ""},
     {"profile delete", "prod"},

@@ -370,6 +370,12 @@ static enum cli_exit tell_unrouted(struct cli *cli, const char *topic)
     struct fan_out fan;
     enum cli_exit code = CLI_NOT_FOUND;
     fan_open(&quiet, &fan, NULL);
+    if (fan.code == CLI_NOT_FOUND) {
+        fan_close(&fan);
+        return cli_fail(cli, CLI_NOT_FOUND,
+                        "no such topic: %s, because no broker is registered at %s%s", topic,
+                        cli->nameservers, cli_hint(cli, " (`raftmq doctor` looks for the cause)"));
+    }
     fan_excuse_others(&fan, topic);
     for (size_t i = 0; i < fan.count; i++) {
         if (broker_is_down(fan.groups[i])) {

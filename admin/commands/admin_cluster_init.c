@@ -8,6 +8,7 @@
 #include "common/base/limits.h"
 #include "common/remoting/names.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -259,19 +260,57 @@ static enum cli_exit write_host(struct cli *cli, const struct plan *plan, size_t
     return plan->options->insecure ? CLI_OK : write_secrets(cli, plan, name);
 }
 
+/* Appends text as one word of a shell command. */
+static void put_shell_word(const char *text, struct buf *out)
+{
+    bool plain = true;
+    for (const char *at = text; *at != '\0'; at++) {
+        plain = plain && (isalnum((unsigned char)*at) || strchr("/._-:,", *at) != NULL);
+    }
+    buf_put_text(out, plain ? "" : "'");
+    for (const char *at = text; *at != '\0'; at++) {
+        buf_put_slice(out, *at == '\'' ? slice_text("'\\''") : slice_of(at, 1));
+    }
+    buf_put_text(out, plain ? "" : "'");
+}
+
+/* Appends the options with which the CLI reaches the new cluster from this directory. */
+static void put_connection(const struct plan *plan, struct buf *out)
+{
+    struct buf word = {0};
+    for (size_t i = 0; i < plan->count; i++) {
+        if (node_set_has(&plan->nameservers, i + 1)) {
+            buf_put_text(&word, word.size > 0 ? "," : "");
+            put_host(plan->hosts[i], NAMESERVER_PORT, &word);
+        }
+    }
+    buf_put_text(out, "-n ");
+    put_shell_word(buf_text(&word), out);
+    if (!plan->options->insecure) {
+        buf_clear(&word);
+        buf_printf(&word, "%s/%s/" ADMIN_FILE, plan->options->directory, plan->names[0]);
+        buf_put_text(out, " --credentials ");
+        put_shell_word(buf_text(&word), out);
+    }
+    buf_close(&word);
+}
+
 static void print_next_steps(FILE *out, const struct plan *plan)
 {
+    struct buf connection = {0};
+    put_connection(plan, &connection);
     fprintf(out,
             "\nThis cluster stays available with %zu of its %zu hosts down.\n"
             "Copy each directory to its host and run there:\n\n"
             "  sudo install -m 640 -g raftmq * /etc/raftmq/\n"
             "  sudo systemctl enable --now raftmq-nameserver raftmq-broker\n\n"
-            "%sThen check the cluster with `raftmq doctor%s`.\n",
+            "%sThen check the cluster from here:\n\n  raftmq doctor %s\n",
             (plan->replicas - 1) / 2, plan->count,
             node_set_count(&plan->nameservers) < plan->count
                 ? "Leave out raftmq-nameserver on hosts that have no namesrv.conf.\n"
                 : "",
-            plan->options->insecure ? "" : " --credentials " ADMIN_FILE);
+            buf_text(&connection));
+    buf_close(&connection);
 }
 
 static enum cli_exit run_init(struct cli *cli, const void *opaque, char **arguments)

@@ -523,6 +523,14 @@ static enum cli_exit run_drain(struct cli *cli, const void *opaque, char **argum
         code = wait_until_it_leads_nothing(cli, options, drain.id);
         code = code == CLI_OK ? client_drain_wait(cli, &clients) : code;
     }
+    if (code == CLI_OK && !cli->json) {
+        output_line(cli->out, "Node %" PRId64 " %s%s%s.", drain.id,
+                    !drain.on       ? "may lead again"
+                    : options->wait ? "is drained"
+                                    : "is handing over its leadership",
+                    options->broker == NULL ? "" : " in ",
+                    options->broker == NULL ? "" : options->broker);
+    }
     return code;
 }
 

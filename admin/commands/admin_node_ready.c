@@ -35,7 +35,10 @@ static enum cli_exit run_ready(struct cli *cli, const void *options, char **argu
     for (char **address = arguments; *address != NULL; address++) {
         struct host host;
         if (host_parse(slice_text(*address), &host) != STATUS_OK) {
-            return cli_fail(cli, CLI_USAGE, "expected HOST:PORT, not \"%s\"", *address);
+            return cli_fail(cli, CLI_USAGE,
+                            "expected HOST:PORT, not \"%s\"; `raftmq cluster status` shows each "
+                            "replica's address",
+                            *address);
         }
     }
     enum cli_exit code = CLI_OK;

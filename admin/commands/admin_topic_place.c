@@ -482,6 +482,9 @@ static enum cli_exit run_change(struct cli *cli, const void *options, const char
     cli->dry_run = change.options->dry_run;
     enum cli_exit code = change_open(&change, topic);
     code = code == CLI_OK ? carry_out(&change) : code;
+    if (code == CLI_OK && cli->dry_run && !cli->json) {
+        cli_fail(cli, CLI_OK, "dry run: nothing was changed");
+    }
     topic_places_close(&change.places);
     return code;
 }
