@@ -52,7 +52,7 @@ public class FirstTransaction implements TransactionListener {
         if (!file.containsKey(key)) {
             throw new IOException("the credentials file has no " + key);
         }
-        return file.getProperty(key).strip().replaceFirst("^\"(.*)\"$", "$1");
+        return file.getProperty(key).strip().replaceFirst("^\\h*\"(.*)\"(\\h+#.*)?$", "$1");
     }
 
     public static void main(String[] arguments) throws Exception {
