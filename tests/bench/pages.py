@@ -1,5 +1,6 @@
 """Which table of a run stands where in the docs. Pure."""
 
+import chinese
 import stock_tables
 import tables
 from report import PERFORMANCE
@@ -9,6 +10,7 @@ from results import Run
 def headline_pages(run: Run) -> dict[str, dict[str, str]]:
     """{page: {marker: content}}."""
     return {"README.md": {"headline": stock_tables.headline(run)},
+            "README.zh-CN.md": {"headline": chinese.translated(stock_tables.headline(run))},
             PERFORMANCE: {"transactions": stock_tables.transactions(run)}}
 
 

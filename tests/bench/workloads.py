@@ -77,13 +77,14 @@ ALL = (APACHE, APACHE_REPLICATED, KAFKA)
 
 def stock(title: str, kind: Kind, others: tuple[str, ...] = (), groups: int = 3,
           secured: bool = False) -> Workload:
-    return Workload(title, kind, others, 1, STOCK_THREADS, groups=groups, secured=secured)
+    return Workload(title, kind, others, 1, STOCK_THREADS, groups=groups, secured=secured,
+                    optional=(DLEDGER,) if APACHE in others else ())
 
 
 WORKLOADS = {
     "stock": stock("Transactions", Kind.STOCK_TXN, (APACHE, APACHE_REPLICATED), secured=True),
-    "stock-send": stock("Plain sends", Kind.STOCK_SEND, (APACHE, DLEDGER), secured=True),
-    "stock-grpc": stock("gRPC transactions", Kind.STOCK_GRPC, (APACHE, DLEDGER), secured=True),
+    "stock-send": stock("Plain sends", Kind.STOCK_SEND, (APACHE,), secured=True),
+    "stock-grpc": stock("gRPC transactions", Kind.STOCK_GRPC, (APACHE,), secured=True),
     "stock-one": stock("Transactions", Kind.STOCK_TXN, (SINGLE,), groups=1),
     # Longer, because an index that compacts does so late and seldom.
     "batch": Workload("batches of 32 × 100 B, 8 × 16", Kind.SEND, ALL, 8, 16, size=100, batch=32,
