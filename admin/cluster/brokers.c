@@ -372,9 +372,9 @@ static enum cli_exit tell_unrouted(struct cli *cli, const char *topic)
     fan_open(&quiet, &fan, NULL);
     if (fan.code == CLI_NOT_FOUND) {
         fan_close(&fan);
-        return cli_fail(cli, CLI_NOT_FOUND,
-                        "no such topic: %s, because no broker is registered at %s%s", topic,
-                        cli->nameservers, cli_hint(cli, " (`raftmq doctor` looks for the cause)"));
+        return cli_fail(cli, CLI_NOT_FOUND, "cannot find topic %s: no broker is registered at %s%s",
+                        topic, cli->nameservers,
+                        cli_hint(cli, " (`raftmq doctor` looks for the cause)"));
     }
     fan_excuse_others(&fan, topic);
     for (size_t i = 0; i < fan.count; i++) {
