@@ -422,6 +422,7 @@ void harness_reopen(struct harness_replica *replica)
     machine_close(replica->machine);
     assert_int_equal(machine_open(replica->kv, &events, &replica->machine, &error), STATUS_OK);
     replica->broker.machine = replica->machine;
+    replica->broker.live.unread_version = 0;
 }
 
 struct harness *harness_new(size_t replicas)

@@ -31,7 +31,8 @@ struct live_value {
 /* If only `node` is set and the rest is zero, every key has the node's configured value. */
 struct live_settings {
     const struct settings *node; /* The node's own configuration. Borrowed. */
-    /* One more than machine_items_version() was when the values were last read. */
+    /* One more than machine_items_version() was when the values were last read. It must be reset
+     * to 0 if the broker gets another machine. */
     uint64_t unread_version;
     struct live_value values[LIVE_KEYS];
 };
