@@ -49,7 +49,8 @@ def constant(output):
 def agrees(done, shown):
     start, more, _ = shown.partition("...")
     printed = constant(done.stdout)
-    return (done.returncode == (DEGRADED if "replica down" in shown else 0) and
+    return ("Failed" not in done.stderr and
+            done.returncode == (DEGRADED if "replica down" in shown else 0) and
             (printed.startswith(constant(start)) if more else printed == constant(start)))
 
 
