@@ -10,6 +10,7 @@ from backups import (QUICK, archive_of, bodies, by_group, config, destroy, now_m
                      read, replace_nodes, restore_nodes, send, start_nodes, tool, tool_json,
                      wait_archived)
 from cluster import METADATA_GROUP, Cluster, wait_for
+from disk_images import copy_data
 from operations import call, wait_for_level
 from test_record_commands import wait_current
 from tier import long_only
@@ -167,7 +168,7 @@ class Copies(BackupTest):
         self.send_archived(b"common")
         root, snapshot = (Path(cluster.directory, name) for name in ("node-1", "snapshot"))
         cluster.stop(1)
-        subprocess.run(["cp", "-a", "--sparse=always", root, snapshot], check=True)
+        copy_data(root, snapshot)
         start_nodes(cluster)
         self.send_archived(b"original")
         original = archive_of(cluster, "broker-a")["backup"]
@@ -193,7 +194,7 @@ class Copies(BackupTest):
         root, snapshot, other = (Path(cluster.directory, name)
                                  for name in ("node-1", "snapshot", "other-archive"))
         cluster.stop(1)
-        subprocess.run(["cp", "-a", "--sparse=always", root, snapshot], check=True)
+        copy_data(root, snapshot)
         shutil.copytree(self.archive.root, other)
         # Neither sees the other's objects in time, as if both ran at once.
         cluster.settings["archiveUrl"] = other

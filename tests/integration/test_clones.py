@@ -9,6 +9,7 @@ import unittest
 from pathlib import Path
 
 from cluster import wait_for
+from disk_images import copy_data
 from findings import of_doctor, wait_findings
 from tier import long_only
 from written_cluster import WrittenCluster
@@ -55,8 +56,8 @@ class Clones(unittest.TestCase):
         for node in nodes:
             cluster.stop(node)
         for node in nodes:
-            shutil.copytree(Path(cluster.directory, f"node-{node}"),
-                            Path(cluster.directory, f"node-{node + CLONE}"))
+            copy_data(Path(cluster.directory, f"node-{node}"),
+                      Path(cluster.directory, f"node-{node + CLONE}"))
             self.copy_files(node, moved)
         for node in nodes:
             cluster.start(node)

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from cluster import METADATA_GROUP, Cluster, wait_for
+from disk_images import copy_data
 from operations import call, end, send_half
 from record import RecordCluster
 from remoting import RemotingError, read_queue, send_fields
@@ -75,7 +76,7 @@ class Site(WrittenCluster):
 
     def snapshot(self, node):
         self.stop(node)
-        copy = shutil.copytree(self.root(node), Path(self.directory, "snapshot"))
+        copy = copy_data(self.root(node), Path(self.directory, "snapshot"))
         self.start(node)
         self.wait_well()
         return copy
@@ -265,7 +266,7 @@ class ReturningHosts(unittest.TestCase):
             site.stop(1)
             wait_for("a send", lambda: site.offer(4))
             for node in 2, 3:
-                shutil.copytree(site.root(node), f"{site.root(node)}-copy")
+                copy_data(site.root(node), f"{site.root(node)}-copy")
             self.boot_old_hosts(site)
             site.start(1)
             for node in 2, 3:
@@ -406,7 +407,7 @@ class Volumes(unittest.TestCase):
             site.stop(2)
             site.stop(3)
             for node in 2, 3:
-                shutil.copytree(site.root(node), f"{site.root(node)}-copy")
+                copy_data(site.root(node), f"{site.root(node)}-copy")
                 site.start(node)
             site.wait_well()
             leave(site)

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from cluster import wait_for
 from consumers import Running
+from disk_images import copy_data
 from remoting import read_queue, send_fields
 from secured import ROOT, SecuredCluster
 from test_record_commands import wait_current
@@ -45,7 +46,7 @@ class Restore(unittest.TestCase):
             connection.send(send_fields("Deleted", 0, {}), b"missed")
         cluster.wait_applied()
         cluster.stop(1)
-        backup = shutil.copytree(self.directory(1), Path(cluster.directory, "backup"))
+        backup = copy_data(self.directory(1), Path(cluster.directory, "backup"))
         # The backup's node lacks these, so they are lost if its copy of the healthy group wins.
         self.send(RESTORED, b"after")
         consumer = Running("G", "T")
@@ -60,7 +61,7 @@ class Restore(unittest.TestCase):
         cluster._end("nameserver-0", signal.SIGTERM)
         for node in cluster.nodes:
             shutil.rmtree(self.directory(node))
-        shutil.copytree(backup, self.directory(1))
+        copy_data(backup, self.directory(1))
         cluster.start_nameserver(0)
         for node in cluster.nodes:
             cluster.start(node)

@@ -9,6 +9,7 @@ from archives import DirectoryArchive
 from backups import QUICK, now_ms, wait_archived
 from cluster import wait_for
 from consumers import Running, numbered
+from disk_images import copy_data
 from mirroring import offset_of
 from remoting import send_fields
 from secured import SecuredCluster
@@ -38,7 +39,7 @@ class Snapshots(unittest.TestCase):
         self.stop_all()
         self.snapshot_ms = now_ms()
         for node in cluster.nodes:
-            shutil.copytree(self.data(node), f"{self.data(node)}.snapshot")
+            copy_data(self.data(node), f"{self.data(node)}.snapshot")
         self.start_all()
         self.deliver(LOST)
         if "archiveUrl" in settings:
@@ -49,7 +50,7 @@ class Snapshots(unittest.TestCase):
         self.stop_all()
         for node in cluster.nodes:
             shutil.rmtree(self.data(node))
-            shutil.copytree(f"{self.data(node)}.snapshot", self.data(node))
+            copy_data(f"{self.data(node)}.snapshot", self.data(node))
         if not nameserver_survives:
             cluster.restart_nameserver(0)
         self.start_all()

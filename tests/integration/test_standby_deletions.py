@@ -9,6 +9,7 @@ from pathlib import Path
 
 from backups import now_ms, send
 from cluster import wait_for
+from disk_images import copy_data
 from operations import call
 from remoting import messages, pull, send_fields
 from sites import A, TwoSites, site
@@ -205,7 +206,7 @@ class Deletions(TwoSites):
         send(first, "Purged", b"unread")
         disk, snapshot = Path(first.directory, "node-1"), Path(first.directory, "snapshot")
         first.stop(1)
-        shutil.copytree(disk, snapshot)
+        copy_data(disk, snapshot)
         first.start(1)
         first.wait_ready()
         send(first, "T", b"only", **{LMQS: "%LMQ%dev"})

@@ -11,6 +11,7 @@ from pathlib import Path
 import released
 from backups import send
 from cluster import wait_for
+from disk_images import copy_data
 from manual import Manual
 from mirroring import HOUR_MS, commit_offset, offset_of, send_timer
 from operations import call, end, send_half
@@ -72,7 +73,7 @@ class Polling(TwoSites):
         for topic in "Pending", "Other":
             first.create_topic(topic, 1)
         first.stop(1)
-        shutil.copytree(data, f"{data}.snapshot")
+        copy_data(data, f"{data}.snapshot")
         first.start(1)
         with first.connect(A) as old:
             send_half(old, "Pending", "open", b"open")
