@@ -5,12 +5,14 @@ import time
 import unittest
 
 import backups
+from cluster import wait_for
 from operations import call
 from secured import NO_PERMISSION, SecuredCluster, Signed
 from web import commit_offset
 
 A = "broker-a"
 PUT_TOPICS, PUT_GROUPS, GET_TOPIC, GET_GROUP, QUERY_OFFSET = 18, 225, 351, 352, 14
+SERVICE_NOT_AVAILABLE = 14
 COUNT = 9000
 # As mqadmin writes them.
 GROUP = {"attributes": {}, "brokerId": 0, "consumeBroadcastEnable": True, "consumeEnable": True,
@@ -20,6 +22,16 @@ GROUP = {"attributes": {}, "brokerId": 0, "consumeBroadcastEnable": True, "consu
          "whichBrokerWhenConsumeSlowly": 1}
 TOPIC = {"attributes": {}, "order": False, "perm": 6, "readQueueNums": 16, "writeQueueNums": 16,
          "topicFilterType": "SINGLE_TAG", "topicSysFlag": 0}
+
+
+def outcome(follower, code, body):
+    """A follower asks for a retry if the leader takes longer than leaderWaitMs. A sanitized build
+    needs about that long for a list."""
+    def decided():
+        frame = call(follower, code, body, expect=None)
+        return frame.code != SERVICE_NOT_AVAILABLE and frame
+
+    return wait_for("the leader's response", decided, 60).code
 
 
 class Requests(unittest.TestCase):
@@ -56,8 +68,8 @@ class Requests(unittest.TestCase):
             call(anonymous, PUT_GROUPS, {"groupConfigList": groups}, expect=NO_PERMISSION)
             call(maker, PUT_GROUPS, {"groupConfigList": [*groups, {"groupName": "Foreign"}]},
                  expect=NO_PERMISSION)
-            call(maker, PUT_GROUPS, {"groupConfigList": groups})
-            call(maker, PUT_TOPICS, {"topicConfigList": topics})
+            self.assertEqual(outcome(maker, PUT_GROUPS, {"groupConfigList": groups}), 0)
+            self.assertEqual(outcome(maker, PUT_TOPICS, {"topicConfigList": topics}), 0)
         with cluster.connect(A) as connection:
             group = json.loads(call(connection, GET_GROUP, group=f"G{COUNT - 1}").body)
             topic = json.loads(call(connection, GET_TOPIC, topic=f"T{COUNT - 1}").body)
