@@ -121,7 +121,7 @@ class Run:
         # Jobs that only compute take what the others leave. Unit tests are not among them, because
         # some have sockets and real timeouts, which a starved process would miss.
         timed = job.has_servers or job.name.startswith("unit/")
-        command = job.command if timed else ["nice", "-n", "10", *job.command]
+        command = job.command if timed else ["nice", "-n", "19", *job.command]
         self.log.parent.mkdir(parents=True, exist_ok=True)
         self.log.unlink(missing_ok=True)
         with self.log.open("ab") as sink, self.log.open(errors="replace") as file:

@@ -23,7 +23,7 @@ import sys
 
 import parts
 import tiers
-from pool import LANES, Pool
+from pool import LANES, SANITIZED_LANES, Pool
 from record import Record
 from tally import Outcome, Result
 from tiers import Tier
@@ -77,14 +77,14 @@ def environment_of(tier, whole):
         "PYTHONUNBUFFERED": "1"}
 
 
-def run_stage(pool, catalog, names, environment):
+def run_stage(pool, catalog, names, environment, lanes=LANES):
     """Runs these parts or tests side by side."""
     by_name = {name: catalog.jobs(name) for name in names}
     jobs = [job for each in by_name.values() for job in each]
     pool.title(", ".join(names))
     before = len(pool.tally.results)
     # With three lanes, Apache's servers and their clients starve on two cores.
-    pool.run(jobs, environment, lanes=2 if catalog.whole and "interop" in names else LANES)
+    pool.run(jobs, environment, lanes=2 if catalog.whole and "interop" in names else lanes)
     if catalog.whole and "interop" in names:
         if any(result.outcome in (Outcome.FAILED, Outcome.SKIPPED)
                and result.name.startswith("interop/") for result in pool.tally.results[before:]):
@@ -109,8 +109,9 @@ def run(options, pool, workshop):
     elif tier == Tier.LONG and {"integration", "interop"} & {name.split("/")[0] for name in names}:
         workshop.install("build", "deploy")
     for _ in range(options.times):
-        for stage in [[name] for name in names] if tier == Tier.LONG else [names]:
-            run_stage(pool, catalog, stage, environment_of(tier, catalog.whole))
+        for stage in tiers.stages(tier, names):
+            run_stage(pool, catalog, stage, environment_of(tier, catalog.whole),
+                      LANES if tier == Tier.QUICK else SANITIZED_LANES)
 
 
 def main():

@@ -11,6 +11,7 @@ from tally import Outcome, Tally, excerpt, strictly
 
 CORES = len(os.sched_getaffinity(0))
 LANES = 3 if CORES <= 2 else 4  # tests/integration/ports.py has four ranges of ports.
+SANITIZED_LANES = min(LANES, max(CORES, 2))  # A sanitized cluster needs a core to keep its leaders.
 SILENCE_SECONDS = 30
 FAILURE_LINES = 150
 

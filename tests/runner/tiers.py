@@ -9,7 +9,7 @@ class Tier(enum.StrEnum):
     LONG = "long"
 
 
-# The parts of each tier. The quick and CI tiers run theirs side by side, the long tier one by one.
+# The parts of each tier.
 PARTS = {
     Tier.QUICK: ("faults", "integration", "simulator", "unit"),
     Tier.CI: ("interop", "integration", "lint", "simulator", "unit"),
@@ -68,3 +68,13 @@ REPETITIONS = {
     "RAFTMQ_SIM_SEEDS": (5000, 80),
     "RAFTMQ_SIM_MIXED_SEEDS": (5000, 400),
 }
+
+
+def stages(tier, names):
+    """Divides parts or tests into those that run side by side. Sanitized unit tests run apart from
+    the servers: both have real timeouts, and together they starve each other."""
+    if tier == Tier.LONG:
+        return [[name] for name in names]
+    if tier == Tier.CI and "unit" in names and len(names) > 1:
+        return [["unit"], [name for name in names if name != "unit"]]
+    return [names]
