@@ -5,14 +5,12 @@ import time
 import unittest
 
 import backups
-from cluster import wait_for
 from operations import call
 from secured import NO_PERMISSION, SecuredCluster, Signed
 from web import commit_offset
 
 A = "broker-a"
 PUT_TOPICS, PUT_GROUPS, GET_TOPIC, GET_GROUP, QUERY_OFFSET = 18, 225, 351, 352, 14
-SERVICE_NOT_AVAILABLE = 14
 COUNT = 9000
 # As mqadmin writes them.
 GROUP = {"attributes": {}, "brokerId": 0, "consumeBroadcastEnable": True, "consumeEnable": True,
@@ -24,14 +22,10 @@ TOPIC = {"attributes": {}, "order": False, "perm": 6, "readQueueNums": 16, "writ
          "topicFilterType": "SINGLE_TAG", "topicSysFlag": 0}
 
 
-def outcome(follower, code, body):
-    """A follower asks for a retry if the leader takes longer than leaderWaitMs. A sanitized build
-    needs about that long for a list."""
-    def decided():
-        frame = call(follower, code, body, expect=None)
-        return frame.code != SERVICE_NOT_AVAILABLE and frame
-
-    return wait_for("the leader's response", decided, 60).code
+def quick_to_apply(name, items):
+    """As many bytes as the whole list, with few of its items. A follower waits only leaderWaitMs
+    for its leader, and a sanitized build needs about that long for all of them."""
+    return json.dumps({name: items[:COUNT // 30]}).ljust(len(json.dumps(items))).encode()
 
 
 class Requests(unittest.TestCase):
@@ -68,8 +62,11 @@ class Requests(unittest.TestCase):
             call(anonymous, PUT_GROUPS, {"groupConfigList": groups}, expect=NO_PERMISSION)
             call(maker, PUT_GROUPS, {"groupConfigList": [*groups, {"groupName": "Foreign"}]},
                  expect=NO_PERMISSION)
-            self.assertEqual(outcome(maker, PUT_GROUPS, {"groupConfigList": groups}), 0)
-            self.assertEqual(outcome(maker, PUT_TOPICS, {"topicConfigList": topics}), 0)
+            call(maker, PUT_GROUPS, quick_to_apply("groupConfigList", groups))
+            call(maker, PUT_TOPICS, quick_to_apply("topicConfigList", topics))
+        with Signed(cluster.address(cluster.wait_leader(A), A), "maker", timeout=60) as maker:
+            call(maker, PUT_GROUPS, {"groupConfigList": groups})
+            call(maker, PUT_TOPICS, {"topicConfigList": topics})
         with cluster.connect(A) as connection:
             group = json.loads(call(connection, GET_GROUP, group=f"G{COUNT - 1}").body)
             topic = json.loads(call(connection, GET_TOPIC, topic=f"T{COUNT - 1}").body)
