@@ -1,6 +1,7 @@
 """A pulling consumer that keeps its position as Java's push consumer does."""
 
 import re
+import time
 
 from operations import call, heartbeat
 from remoting import messages
@@ -33,6 +34,14 @@ class Running:
         self.position = int(frame.fields["nextBeginOffset"])
         return frame.code
 
+    def pull_until_served(self, connection):
+        """The broker is busy for as long as it takes to log a correction of the position."""
+        deadline = time.monotonic() + 30
+        while (code := self.pull(connection)) == BUSY:
+            assert time.monotonic() < deadline, f"the broker stays busy for {self.group}"
+            time.sleep(0.01)
+        return code
+
     def follow_resets(self, connection):
         """A broadcaster is told of a reset by a request. Its topic must have one queue."""
         for frame in list(connection.unasked):
@@ -49,7 +58,7 @@ class Running:
             call(connection, 15, consumerGroup=self.group, topic=self.topic, queueId=0,
                  commitOffset=self.position, expect=None)
         for _ in range(100):
-            if self.pull(connection) == NOT_FOUND:
+            if self.pull_until_served(connection) == NOT_FOUND:
                 return self.got[before:]
         raise AssertionError(f"{self.group} does not reach the end")
 

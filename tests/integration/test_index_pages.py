@@ -10,7 +10,7 @@ import unittest
 from archives import DirectoryArchive
 from backups import QUICK, destroy, quiet_moment, restore_nodes, start_nodes, wait_archived
 from cluster import wait_for
-from remoting import messages, pull, send_fields
+from remoting import AGAIN, messages, pull, send_fields
 from store_faults import FaultyCluster
 
 GROUP = "broker-a"
@@ -25,6 +25,10 @@ def start(cluster):
     cluster.create_topic("T", 2)
 
 
+def end_of(broker, queue):
+    return int(broker.invoke(30, {"topic": "T", "queueId": str(queue)}).fields["offset"])
+
+
 def send_batch(cluster, number):
     """To queue 0. The message at offset N has the body N and the keys N-0 to N-31."""
     def one(offset):
@@ -33,8 +37,19 @@ def send_batch(cluster, number):
         return struct.pack(">6iH", 26 + len(pairs), 0, 0, 0, 4, offset, len(pairs)) + pairs
 
     body = b"".join(one(number * BATCH + i) for i in range(BATCH))
+
+    def stored(broker):
+        """A blind retry after an election could store the batch twice, and shift the offsets."""
+        frame = broker.invoke(310, {**send_fields("T", 0, {}), "m": "true"}, body, expect=None)
+        assert frame.code in (0, *AGAIN), frame.remark
+        if frame.code == 0:
+            return True
+        behind = int(broker.send(send_fields("T", 1, {}), b"behind").fields["queueOffset"])
+        wait_for("the entry behind the batch", lambda: end_of(broker, 1) > behind)
+        return end_of(broker, 0) > number * BATCH
+
     with cluster.open(cluster.address(cluster.wait_leader(GROUP), GROUP), timeout=30) as broker:
-        broker.send({**send_fields("T", 0, {}), "m": "true"}, body)
+        wait_for("the batch", lambda: stored(broker))
 
 
 def has_pages(cluster, node):

@@ -51,13 +51,15 @@ class LostTail(unittest.TestCase):
         wait_applied(cluster)
         cluster.kill(3)
         end = field(cluster, 2, "logEndPosition")
-        send(cluster, body)
+        (position,) = send(cluster, body)
         cluster.kill(2)
         cluster.kill(1)
         # Whether the durable mark had moved in the last second is chance.
         for name in glob.glob(data(cluster, 2, "log", "durable.*")):
             os.remove(name)
-        zero(cluster, 2, end, BLOCK - end % BLOCK)
+        zero(cluster, 2, end, position - end + BLOCK - position % BLOCK)
+        # An entry of the leader's own behind it would prove that the message was synced.
+        zero(cluster, 2, position + len(body), 4 * BLOCK)
         cluster.start(2)
         cluster.start(3)
         wait_for("node 2 to say for whom it waits",

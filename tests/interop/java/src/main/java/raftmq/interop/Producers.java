@@ -11,6 +11,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.LocalTransactionState;
 import org.apache.rocketmq.client.producer.SendResult;
@@ -268,6 +269,14 @@ final class Producers implements Agent.Part {
                     }
                 });
         transactions.start();
+        if (Boolean.getBoolean("tls.enable")) {
+            // A cold JVM's first handshake can use up the whole timeout of a send.
+            try {
+                transactions.fetchPublishMessageQueues("TBW102");
+            } catch (MQClientException e) {
+                // The send reports whatever is really wrong.
+            }
+        }
         return group;
     }
 
