@@ -27,7 +27,8 @@ from secured import SecuredCluster
 GROUP, TOPIC = "broker-a", "load"
 NODES = {"Leader": 1, "Follower": 2}
 BODY = os.urandom(1024)
-WARM_UP_SENDS, SENDS = 300, 2000
+WARM_UP_SENDS, SENDS = 300, 300
+ROUNDS = 5  # The lowest count is taken, since a checkpoint or a handshake falls into some rounds.
 COUNTER = compare.RELEASE.parent / "tests/libraftmq_memory_counts.so"
 CALLS = {"Socket reads": ("read",), "Socket writes": ("write", "writev"),
          "File writes": ("pwritev",), "Syncs": ("fdatasync",), "`epoll_wait`": ("epoll_wait",),
@@ -100,15 +101,20 @@ def count_natively(folder: str) -> Counts:
 
     counts: Counts = {}
     with warm(folder, preload) as cluster:
-        for node in NODES.values():
+        for node in [*NODES.values()] * ROUNDS:
             before = struct.unpack("2Q", cluster.results(node).read_bytes())
             cluster.send(SENDS)
             after = struct.unpack("2Q", cluster.results(node).read_bytes())
             found = count_in_kernel(cluster, node) | {
                 "Allocations": after[0] - before[0], "KiB copied": (after[1] - before[1]) / 1024}
             for name, total in found.items():
-                counts.setdefault(name, {})[node] = total
+                lowest = counts.setdefault(name, {})
+                lowest[node] = min(total, lowest.get(node, total))
     return counts
+
+
+def total_of(dump: str) -> int:
+    return int(re.search(r"(?m)^totals: (\d+)", dump)[1])
 
 
 def count_instructions(folder: str, profiles: Path | None) -> Counts:
@@ -125,13 +131,14 @@ def count_instructions(folder: str, profiles: Path | None) -> Counts:
         control("--instr=on")
         cluster.send(WARM_UP_SENDS)
         control("--zero")
-        cluster.send(SENDS)
-        control("--dump")
-        dumps = {node: Path(f"{cluster.results(node)}.1").read_text() for node in NODES.values()}
+        for _ in range(ROUNDS):
+            cluster.send(SENDS)
+            control("--dump")
+        dumps = {node: min((Path(f"{cluster.results(node)}.{number + 1}").read_text()
+                            for number in range(ROUNDS)), key=total_of) for node in NODES.values()}
     for role, node in NODES.items() if profiles else ():
         (profiles / f"callgrind.{role.lower()}").write_text(dumps[node])
-    return {"Instructions": {node: int(re.search(r"(?m)^totals: (\d+)", dump)[1])
-                             for node, dump in dumps.items()}}
+    return {"Instructions": {node: total_of(dump) for node, dump in dumps.items()}}
 
 
 def table(counts: Counts) -> str:
