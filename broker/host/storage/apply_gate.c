@@ -1,6 +1,6 @@
 #include "broker/host/group_internal.h"
 
-enum { DIRTY_SIZE_MAX = LIMITS_PICK(16 * 1024 * 1024, 1) };
+enum { DIRTY_SIZE_MAX = LIMITS_PICK(16 * 1024 * 1024, 2) };
 
 static void resume(struct group_host *host)
 {
