@@ -83,6 +83,14 @@ void sim_careless_judge(const struct ledger_group *group, struct ledger_half *ha
     }
 }
 
+/* A transfer whose client was killed during its local transaction stays new. It has failed once no
+ * client is at work. */
+static bool has_failed(uint64_t transfer)
+{
+    enum bank_state state = bank_state(transfer);
+    return state == BANK_ABORTED || (state == BANK_NEW && sim_clients_hushed());
+}
+
 static const struct ledger_half *find_unrelated(size_t number)
 {
     const struct ledger_group *group = ledger_group(slice_text(sim_group_name(number)));
@@ -95,7 +103,7 @@ static const struct ledger_half *find_unrelated(size_t number)
                 ? NULL
                 : machine_transaction_find(leader->machine, half->position);
         if (open != NULL && strstr(checker_reason(&leader->txn->checker, open), "other topics") &&
-            bank_state(half->transfer) == BANK_ABORTED) {
+            has_failed(half->transfer)) {
             return half;
         }
     }
