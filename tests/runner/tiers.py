@@ -29,7 +29,7 @@ QUICK_INTEGRATION = (
 CI_INTEROP = (
     "test_java_550", "test_java_consumers.Java550", "test_grpc.Python", "test_java_pop.JavaPop550",
     "test_grpc.WithCredentials.test_python", "test_grpc_types.Python", "test_agent_grpc",
-    "test_client_failover.Audit", "test_compatibility", "test_example_checker")
+    "test_client_failover.Audit", "test_compatibility", "test_example_checker", "test_host_names")
 
 # Arguments of tests/sim/seeds.py. Without --first, fresh, mixed and repeat take fresh seeds.
 SEEDS = {

@@ -127,6 +127,11 @@ enum rank half_senders_rank(const struct half_senders *senders, const struct cha
     return rank == RANK_UNKNOWN && slice_equals(group, topic) ? RANK_SAME_TOPIC : rank;
 }
 
+bool half_senders_has(const struct half_senders *senders, const struct channel *channel)
+{
+    return find_by_channel(senders, channel->id) != NULL;
+}
+
 struct channel *half_senders_find(const struct half_senders *senders,
                                   const struct channels *channels, struct host host)
 {

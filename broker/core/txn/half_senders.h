@@ -35,6 +35,9 @@ void half_senders_note(struct half_senders *senders, const struct channel *chann
 enum rank half_senders_rank(const struct half_senders *senders, const struct channel *channel,
                             struct slice group, struct slice topic);
 
+/* Whether the connection has sent any half message. */
+bool half_senders_has(const struct half_senders *senders, const struct channel *channel);
+
 /* Returns the open connection from this address and port if it has sent a half message, or else
  * NULL. */
 struct channel *half_senders_find(const struct half_senders *senders,

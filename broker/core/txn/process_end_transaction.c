@@ -147,6 +147,8 @@ enum status process_end_transaction(struct broker *broker, struct request *reque
     if (decision == DECISION_UNKNOWN) {
         if (!end.from_check) {
             take_unknown(broker, request, &end);
+        } else if (broker_leads(broker) && find_open(broker, &end) != NULL) {
+            respondents_take_unknown(broker, request->channel, end.half_position);
         }
         return STATUS_PENDING;
     }

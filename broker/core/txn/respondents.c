@@ -28,6 +28,8 @@ struct poll {
     struct map_node node;
     uint64_t position;
     enum poll_state state;
+    /* The channel to ask next, because a rollback may or may not have been its response; or 0. */
+    uint64_t repeat_to;
     uint32_t denier_count;
     uint64_t deniers[DENIERS_MAX]; /* The channel ids of the producers that said "rollback". */
 };
@@ -319,6 +321,14 @@ struct channel *respondents_pick_next(struct broker *broker, const struct transa
     struct inquiry inquiry = inquiry_of(broker, transaction, half->topic);
     inquiry.poll = poll;
     learn_senders(broker, &inquiry, respondents_sender(broker, transaction, half));
+    uint64_t repeat_to = poll->repeat_to;
+    poll->repeat_to = 0;
+    for (const struct membership *member = NULL;
+         (member = member_after(&inquiry, member)) != NULL;) {
+        if (member->channel->id == repeat_to && may_ask(&inquiry, member)) {
+            return member->channel;
+        }
+    }
     return pick(&inquiry, 0, (uint64_t)transaction->half_offset + transaction->attempts);
 }
 
@@ -407,7 +417,6 @@ static struct census take_census(const struct inquiry *inquiry,
                                  const struct channel *speaker)
 {
     struct census census = {.speaker = speaker, .speaker_rank = RANK_UNKNOWN};
-    bool speaker_is_member = false;
     if (speaker != NULL) {
         census.speaker_rank = rank_of_channel(inquiry, speaker);
     }
@@ -416,7 +425,6 @@ static struct census take_census(const struct inquiry *inquiry,
         if (speaker != NULL && member->channel == speaker) {
             census.speaker = client_of(inquiry, member);
             census.speaker_rank = rank_of(inquiry, member);
-            speaker_is_member = true;
         }
     }
     for (const struct membership *member = NULL;
@@ -429,8 +437,8 @@ static struct census take_census(const struct inquiry *inquiry,
             census.unheard += client != census.speaker && !has_denied(inquiry->poll, client);
         }
     }
-    census.newcomers +=
-        speaker != NULL && !speaker_is_member && census.speaker_rank == RANK_UNKNOWN;
+    census.newcomers += speaker != NULL && member_after(inquiry, NULL) == NULL &&
+                        census.speaker_rank == RANK_UNKNOWN;
     // If the log shows that this producer group also sends to other topics, then a producer that
     // has sent nothing may belong to that other service.
     if (is_cautious(inquiry) && has_other_topics(transaction)) {
@@ -452,10 +460,49 @@ static bool is_too_soon(const struct broker *broker, const struct transaction *t
            clock_monotonic_ms(broker->ports->clock) - broker->led_since_ms < grace_ms;
 }
 
+static uint64_t identity_of(const struct broker *broker, const struct channel *speaker)
+{
+    bool is_known =
+        !list_empty(&speaker->memberships) || half_senders_has(&broker->txn->senders, speaker);
+    return is_known ? speaker->id : ANONYMOUS_CHANNEL;
+}
+
+/* Returns the producer whose rollback arrived on `speaker`. Returns NULL if it has disconnected, or
+ * if it is unclear who responded. The check-back is then repeated. */
+static const struct channel *find_denier(struct broker *broker, const struct channel *speaker,
+                                         uint64_t position)
+{
+    uint64_t identity = identity_of(broker, speaker);
+    const struct check_author author =
+        open_checks_take(&broker->txn->open_checks, position, identity, DECISION_ROLLBACK);
+    if (identity != ANONYMOUS_CHANNEL || author.channel_id == ANONYMOUS_CHANNEL) {
+        return speaker;
+    }
+    const struct channel *denier =
+        author.is_certain ? channels_find(&broker->channels, author.channel_id) : NULL;
+    struct poll *poll = denier == NULL ? poll_get(broker, position) : NULL;
+    if (poll != NULL) {
+        poll->state = POLL_TO_PASS_ON;
+        poll->repeat_to = author.channel_id;
+    }
+    return denier;
+}
+
+void respondents_take_unknown(struct broker *broker, const struct channel *speaker,
+                              uint64_t position)
+{
+    (void)open_checks_take(&broker->txn->open_checks, position, identity_of(broker, speaker),
+                           DECISION_UNKNOWN);
+}
+
 bool respondents_take_denial(struct broker *broker, const struct channel *speaker,
                              const struct transaction *transaction)
 {
     ASSERT(broker_leads(broker));
+    speaker = find_denier(broker, speaker, transaction->position);
+    if (speaker == NULL) {
+        return false;
+    }
     struct slice topic =
         transaction->topic == NULL ? slice_text("") : name_slice(&transaction->topic->name);
     struct inquiry inquiry = inquiry_of(broker, transaction, topic);

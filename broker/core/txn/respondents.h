@@ -51,6 +51,10 @@ struct channel *respondents_pick(struct broker *broker, const struct transaction
 bool respondents_take_denial(struct broker *broker, const struct channel *speaker,
                              const struct transaction *transaction);
 
+/* Call this when `speaker` has responded to a check-back with "unknown". */
+void respondents_take_unknown(struct broker *broker, const struct channel *speaker,
+                              uint64_t position);
+
 /* Finds up to `max` pending transactions whose check-back must go to another producer, because a
  * rollback did not count. Returns their number. */
 uint32_t respondents_find_passed(const struct broker *broker, uint32_t max,

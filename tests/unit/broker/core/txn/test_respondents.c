@@ -18,6 +18,7 @@ enum { MINUTE_MS = 60000 };
 struct producer {
     struct harness_pipe *pipe; /* NULL: it has died. */
     const char *answer;        /* To every check; NULL: none. */
+    struct harness_pipe *side; /* The connection for its responses to checks, if that is another. */
     unsigned client;
     unsigned checks;
 };
@@ -26,6 +27,8 @@ static struct harness *harness;
 static struct producer producers[PRODUCERS_MAX];
 static unsigned producer_count;
 static unsigned half_count;
+/* Routes have host names. A stock client then responds to checks on a second connection. */
+static bool by_host_name;
 
 static int setup(void **state)
 {
@@ -41,6 +44,9 @@ static void die(struct producer *producer)
 {
     if (producer->pipe != NULL) {
         harness_disconnect(producer->pipe);
+        if (producer->side != NULL) {
+            harness_disconnect(producer->side);
+        }
         harness_exchange(harness);
         producer->pipe = NULL;
     }
@@ -74,6 +80,9 @@ static struct producer *connect_to(size_t replica, const char *answer)
         .answer = answer,
         .client = producer_count,
     };
+    if (by_host_name) {
+        producer->side = harness_connect(&harness->replicas[replica], 6000 + producer_count);
+    }
     return producer;
 }
 
@@ -92,9 +101,11 @@ static struct producer *start(const char *answer)
 static void end(const struct producer *producer, const struct half *half, const char *decision,
                 const char *from_check)
 {
-    harness_send(producer->pipe, 37, 2, COMMAND_FLAG_ONEWAY, NO_BODY, "producerGroup", "P",
-                 "tranStateTableOffset", half->offset, "commitLogOffset", half->position,
-                 "commitOrRollback", decision, "fromTransactionCheck", from_check, NULL);
+    bool aside = producer->side != NULL && strcmp(from_check, "true") == 0;
+    harness_send(aside ? producer->side : producer->pipe, 37, 2, COMMAND_FLAG_ONEWAY, NO_BODY,
+                 "producerGroup", "P", "tranStateTableOffset", half->offset, "commitLogOffset",
+                 half->position, "commitOrRollback", decision, "fromTransactionCheck", from_check,
+                 NULL);
     harness_commit(harness);
 }
 
@@ -466,6 +477,51 @@ static void among_very_many_producers_nobody_is_passed_over(void **state)
     assert_int_equal(find(&half)->notes.provisional_ms, 0);
 }
 
+static void a_late_rollback_is_not_taken_for_that_of_the_next_producer(void **state)
+{
+    (void)state;
+    const struct producer *orders = start_sender_of("O", NULL);
+    const struct half half = orphan();
+    run(3 * MINUTE_MS);
+    struct producer *payments = start_sender_of("T", NULL);
+    run(31000);
+    assert_int_equal(payments->checks, 1);
+    for (unsigned i = 0; i < orders->checks; i++) { // Its database is back.
+        end(orders, &half, ROLLBACK, "true");
+        run(1000);
+    }
+    assert_int_equal(find(&half)->state, TRANSACTION_PENDING);
+    assert_int_equal(find(&half)->notes.provisional_ms, 0);
+    payments->answer = ROLLBACK;
+    run(2 * MINUTE_MS);
+    assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
+}
+
+static void a_repeated_rollback_is_not_taken_for_that_of_a_restarted_sender(void **state)
+{
+    (void)state;
+    const struct producer *orders = start_sender_of("O", ROLLBACK);
+    harness_leader(harness)->settings.transaction_rollback_grace_ms = 5000;
+    const struct half half = orphan();
+    run(7000);
+    end(orders, &half, ROLLBACK, "true");
+    assert_int_equal(find(&half)->state, TRANSACTION_PENDING);
+    assert_int_equal(find(&half)->notes.provisional_ms, 0);
+}
+
+static void a_member_that_never_responds_does_not_block_a_rollback(void **state)
+{
+    (void)state;
+    const struct producer *mute = start(NULL);
+    struct producer *payments = start_sender_of("T", UNKNOWN);
+    const struct half half = orphan();
+    run(3 * MINUTE_MS);
+    assert_true(mute->checks > 1);
+    payments->answer = ROLLBACK;
+    run(3 * MINUTE_MS);
+    assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
+}
+
 /* --- When --------------------------------------------------------------------------------- */
 
 static void a_slow_local_transaction_is_not_asked_about(void **state)
@@ -578,6 +634,9 @@ int main(void)
         TEST(a_client_keeps_its_rank_on_its_connections_to_followers),
         TEST(a_client_that_sent_through_a_follower_keeps_its_rank_at_the_leader),
         TEST(among_very_many_producers_nobody_is_passed_over),
+        TEST(a_late_rollback_is_not_taken_for_that_of_the_next_producer),
+        TEST(a_repeated_rollback_is_not_taken_for_that_of_a_restarted_sender),
+        TEST(a_member_that_never_responds_does_not_block_a_rollback),
         TEST(a_slow_local_transaction_is_not_asked_about),
         TEST(a_silent_sender_is_asked_one_interval_later),
         TEST(unknown_and_an_immunity_keep_their_time),
@@ -585,5 +644,7 @@ int main(void)
         TEST(the_wait_ends_when_the_sender_speaks_or_leaves),
         TEST(many_slow_transactions_do_not_hold_up_the_check_of_another),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests_name("by_address", tests, NULL, NULL);
+    by_host_name = true;
+    return failed + cmocka_run_group_tests_name("by_host_name", tests, NULL, NULL);
 }

@@ -1,0 +1,104 @@
+#include "broker/core/txn/open_checks.h"
+
+#include <stdlib.h>
+
+/* The check-backs about one transaction that have no response yet. */
+struct open_check {
+    struct map_node node;
+    struct list in_unswept;
+    uint64_t position;
+    uint64_t last_channel_id; /* The producer that was asked last. */
+    uint32_t owed_by_last;
+    uint32_t owed_by_earlier;
+};
+
+static struct open_check *find(const struct open_checks *checks, uint64_t position)
+{
+    struct map_node *node = map_find(&checks->by_position, slice_of(&position, sizeof position));
+    return node == NULL ? NULL : CONTAINER_OF(node, struct open_check, node);
+}
+
+static void forget(struct open_checks *checks, struct open_check *check)
+{
+    map_remove(&checks->by_position, &check->node);
+    list_remove(&check->in_unswept);
+    free(check);
+}
+
+void open_checks_init(struct open_checks *checks)
+{
+    *checks = (struct open_checks){0};
+    list_init(&checks->unswept);
+}
+
+void open_checks_reset(struct open_checks *checks)
+{
+    MAP_FOREACH(node, &checks->by_position)
+    {
+        forget(checks, CONTAINER_OF(node, struct open_check, node));
+    }
+    map_close(&checks->by_position);
+}
+
+void open_checks_sweep(struct open_checks *checks, const struct machine *machine, size_t max)
+{
+    size_t left = max < checks->by_position.count ? max : checks->by_position.count;
+    for (; left > 0; left--) {
+        struct open_check *check =
+            CONTAINER_OF(list_pop(&checks->unswept), struct open_check, in_unswept);
+        const struct transaction *half = machine_transaction_find(machine, check->position);
+        list_append(&checks->unswept, &check->in_unswept);
+        if (half == NULL || half->state != TRANSACTION_PENDING) {
+            forget(checks, check);
+        }
+    }
+}
+
+void open_checks_add(struct open_checks *checks, const struct machine *machine, uint64_t position,
+                     uint64_t channel_id)
+{
+    ASSERT(channel_id != ANONYMOUS_CHANNEL);
+    open_checks_sweep(checks, machine, 2);
+    struct open_check *check = find(checks, position);
+    if (check == NULL) {
+        check = mem_zalloc(sizeof *check);
+        check->position = position;
+        map_put(&checks->by_position, &check->node,
+                slice_of(&check->position, sizeof check->position));
+        list_append(&checks->unswept, &check->in_unswept);
+    }
+    if (check->last_channel_id != channel_id) {
+        check->last_channel_id = channel_id;
+        check->owed_by_earlier += check->owed_by_last;
+        check->owed_by_last = 0;
+    }
+    check->owed_by_last++;
+}
+
+/* In doubt, a rollback is booked to an earlier producer, and any other response to the last one. So
+ * the last one is taken to have said "rollback" only if the earlier ones cannot explain it. */
+static bool is_from_last(const struct open_check *check, uint64_t channel_id,
+                         enum decision decision)
+{
+    if (channel_id != ANONYMOUS_CHANNEL) {
+        return channel_id == check->last_channel_id;
+    }
+    return decision == DECISION_ROLLBACK ? check->owed_by_earlier == 0 : check->owed_by_last > 0;
+}
+
+struct check_author open_checks_take(struct open_checks *checks, uint64_t position,
+                                     uint64_t channel_id, enum decision decision)
+{
+    struct open_check *check = find(checks, position);
+    if (check == NULL) {
+        return (struct check_author){.channel_id = ANONYMOUS_CHANNEL};
+    }
+    const struct check_author author = {check->last_channel_id, check->owed_by_earlier == 0};
+    uint32_t *owed =
+        is_from_last(check, channel_id, decision) ? &check->owed_by_last : &check->owed_by_earlier;
+    *owed -= *owed > 0;
+    if (check->owed_by_last == 0 && check->owed_by_earlier == 0) {
+        forget(checks, check);
+    }
+    return author;
+}
