@@ -57,7 +57,10 @@ class SpringExample(unittest.TestCase):
         cluster = self.cluster = self.enterContext(SecuredCluster())
         cluster.wait_ready()
         cluster.create_topic("Payments")
-        cluster.cli("user", "create", "bank", "--file", str(self.folder / "bank.credentials"))
+        from_cli = self.folder / "payer.credentials"
+        cluster.cli("user", "create", "bank", "--file", str(from_cli))
+        as_from_console = re.sub(r': "(.*)"', r"=\1", from_cli.read_text())
+        (self.folder / "payee.credentials").write_text(as_from_console)
         cluster.cli("acl", "grant", "bank", "Pub,Sub", "Topic:Payments", "Group:payee")
 
     def log(self, service):
@@ -68,7 +71,7 @@ class SpringExample(unittest.TestCase):
             process = self.services[service] = self.enterContext(subprocess.Popen(
                 [*JAVA, f"-Duser.home={self.folder}", "bank.Bank",
                  f"--spring.profiles.active={service}", f"--nameserver={self.cluster.namesrv}",
-                 "--credentials=bank.credentials"],
+                 f"--credentials={service}.credentials"],
                 cwd=self.folder, stdin=subprocess.PIPE, stdout=log, stderr=log, text=True))
         self.addCleanup(process.kill)
 

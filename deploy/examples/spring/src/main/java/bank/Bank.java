@@ -31,6 +31,8 @@ public class Bank {
     }
 
     public static void main(String[] arguments) {
-        SpringApplication.run(Bank.class, arguments);
+        SpringApplication application = new SpringApplication(Bank.class);
+        application.addInitializers(Credentials::load);
+        application.run(arguments);
     }
 }
