@@ -6,10 +6,12 @@ import signal
 import sqlite3
 import subprocess
 import sys
+import types
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
 
+import servers  # noqa: E402
 from apache import BROKER, Apache, is_built  # noqa: E402
 from cluster import BINARIES, wait_for  # noqa: E402
 from test_client import Member  # noqa: E402
@@ -125,7 +127,10 @@ class ApacheRocketMQ:
         self.assertGreaterEqual(result["messages"], stored)
 
     def member(self, how, group, topic, *more):
-        member = Member(self.apache, how, group, topic, *more)
+        site = types.SimpleNamespace(namesrv=self.apache.namesrv, directory=self.apache.directory,
+                                     servers=[])
+        self.addCleanup(servers.check, site.servers)
+        member = Member(site, how, group, topic, *more)
         self.addCleanup(member.stop)
         return member
 

@@ -114,7 +114,8 @@ class Tasks(unittest.TestCase):
 
     def confirm(self, verb):
         self.click(verb, within="dialog footer")
-        self.page.get_by_role("dialog").wait_for(state="detached")
+        # A closed dialog loses its role at once, but leaves the page only at its close event.
+        self.page.locator("dialog").first.wait_for(state="detached")
 
     def type(self, label, text):
         self.page.get_by_label(label, exact=True).fill(text)

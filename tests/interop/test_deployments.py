@@ -160,6 +160,7 @@ class Containers(unittest.TestCase):
             assert_java_works(outside)
             self.assertIn("body of paid", hosts["cli"].run("raftmq", "message", "tail", "T0"))
             outside.cli("leader", "transfer", "broker-a")
+            outside.cli("leader", "transfer", "--undo")
             outside.wait_healthy()
             outside.cli("node", "drain", "2", "--wait")
 

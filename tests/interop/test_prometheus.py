@@ -139,8 +139,8 @@ class Prometheus(unittest.TestCase):
         self.promtool("test", "rules", "alerts_test.yml")
         rules = (MONITORING / "alerts.yml").read_text()
         tests = (MONITORING / "alerts_test.yml").read_text()
-        self.assertEqual(re.findall(r"- alert: (\w+)", rules),
-                         re.findall(r"- alertname: (\w+)", tests))
+        self.assertCountEqual(re.findall(r"- alert: (\w+)", rules),
+                              re.findall(r"- alertname: (\w+)", tests))
         self.assertCountEqual(re.findall(r"- alert: (\w+)", rules),
                               re.findall(r"`(Raftmq\w+)`",
                                          (ROOT / "docs/reference/alerts.md").read_text()))

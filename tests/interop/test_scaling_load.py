@@ -59,9 +59,14 @@ class Operator:
         return wait_for(command, lambda: (self.json(*command, "--no-wait") or {}).get("operation"))
 
     def finish(self, *operations):
+        def has_ended(operation):
+            done = self.attempt("operation", "wait", operation, "--within", 60)
+            if done.returncode != 0:
+                print(done.stdout, done.stderr, self.attempt("txn", "list").stdout, flush=True)
+            return done.returncode == 0
+
         for operation in operations:
-            wait_for(f"operation {operation}", lambda number=operation: self.attempt(
-                "operation", "wait", number, "--within", 60).returncode == 0, 900)
+            wait_for(f"operation {operation}", lambda number=operation: has_ended(number), 900)
 
     def wait_well(self):
         wait_for("good health", lambda: self.attempt("cluster", "status").returncode == 0, 120)
