@@ -231,9 +231,10 @@ def a_clock_is_wrong(site):
 
 @stage(Default, "disk-filling", "the disk of node 3 is 81% used", doctor_only=True)
 def a_disk_fills(site):
-    site.disks[3].foreign = 81 * GIB
+    site.disks[3].reserved = 50 * GIB  # As for df, these blocks are neither used nor free.
+    site.disks[3].foreign = 81 * GIB // 2
     yield
-    site.disks[3].foreign = 0
+    site.disks[3].foreign = site.disks[3].reserved = 0
 
 
 @stage(Default, "disk-over-ratio", "node 3: disk over ratio")

@@ -83,8 +83,7 @@ static bool free_space_low(struct group_host *host, uint64_t now)
         statvfs(host->directory, &disk) == 0) {
         host->disk.measured_ms = now;
         host->disk.available = (uint64_t)disk.f_bavail * disk.f_frsize;
-        // As df counts: blocks reserved for root are neither used nor available.
-        host->disk.total = (uint64_t)(disk.f_blocks - disk.f_bfree + disk.f_bavail) * disk.f_frsize;
+        host->disk.total = disk_usable_size(&disk);
     }
     uint64_t reserve = host->settings->disk_reserve_size;
     uint64_t wanted = host->disk.low ? reserve + reserve / 4 : reserve;

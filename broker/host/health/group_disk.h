@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/statvfs.h>
 
 struct group_host;
 
@@ -20,6 +21,13 @@ struct disk_space {
     bool yields;
     bool log_full_told; /* The full log has been reported since the disk became full. */
 };
+
+/* A disk's size in bytes as df counts it: blocks reserved for root are neither used nor available.
+ * Any thread. */
+static inline uint64_t disk_usable_size(const struct statvfs *disk)
+{
+    return (uint64_t)(disk->f_blocks - disk->f_bfree + disk->f_bavail) * disk->f_frsize;
+}
 
 /* Call on each tick. Measures the disk, and makes the broker reject writes for which there is no
  * space. */

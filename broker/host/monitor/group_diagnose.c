@@ -79,7 +79,7 @@ static void measure(uv_work_t *work)
     json_member_int(json, "connectionsMax", host->settings->connections_max);
     json_member_int(json, "diskReserve", (int64_t)host->settings->disk_reserve_size);
     if (statvfs(host->directory, &disk) == 0) {
-        json_member_int(json, "diskTotal", (int64_t)(disk.f_blocks * disk.f_frsize));
+        json_member_int(json, "diskTotal", (int64_t)disk_usable_size(&disk));
         json_member_int(json, "diskAvailable", (int64_t)(disk.f_bavail * disk.f_frsize));
     }
 }
