@@ -1,3 +1,4 @@
+import java.util.concurrent.*;
 import org.apache.rocketmq.acl.common.*;
 import org.apache.rocketmq.client.consumer.*;
 import org.apache.rocketmq.client.consumer.listener.*;
@@ -81,13 +82,28 @@ public class Services {
         asker.start();
     }
 
+    /** With a selector and a callback, because 5.3.3's synchronous request() gives up as soon as its send succeeds. */
+    String ask(Message question) throws Exception {
+        CompletableFuture<Message> reply = new CompletableFuture<>();
+        asker.request(question, (queues, message, argument) -> queues.get(0), null, new RequestCallback() {
+            public void onSuccess(Message message) {
+                reply.complete(message);
+            }
+
+            public void onException(Throwable error) {
+                reply.completeExceptionally(error);
+            }
+        }, 10_000);
+        return new String(reply.get().getBody());
+    }
+
     Object run(String[] words) throws Exception {
         switch (words[0]) {
             case "consume" -> consume(words[1], words[2], words[3]);
             case "resubscribe" -> resubscribe(words[1], words[2]);
             case "answer" -> answer(words[1]);
             default -> {
-                return new String(asker.request(new Message(words[1], words[2].getBytes()), 10_000).getBody());
+                return ask(new Message(words[1], words[2].getBytes()));
             }
         }
         return "";
