@@ -66,7 +66,8 @@ class Default(SecuredFaultyCluster):
             "leaderBalanceDelayMs": 500, "maxConnections": 500, "diskReserveSize": 16 * MIB,
             "cleanFileForciblyEnable": "true"})
         for disk in self.disks.values():
-            disk.capacity = 100 * GIB
+            disk.capacity = 110 * GIB
+            disk.reserved = 10 * GIB  # As for df, these blocks are neither used nor free.
 
     @contextlib.contextmanager
     def changed(self, node, **settings):
@@ -231,10 +232,9 @@ def a_clock_is_wrong(site):
 
 @stage(Default, "disk-filling", "the disk of node 3 is 81% used", doctor_only=True)
 def a_disk_fills(site):
-    site.disks[3].reserved = 50 * GIB  # As for df, these blocks are neither used nor free.
-    site.disks[3].foreign = 81 * GIB // 2
+    site.disks[3].foreign = 81 * GIB
     yield
-    site.disks[3].foreign = site.disks[3].reserved = 0
+    site.disks[3].foreign = 0
 
 
 @stage(Default, "disk-over-ratio", "node 3: disk over ratio")
