@@ -84,7 +84,9 @@ def run_stage(pool, catalog, names, environment, lanes=LANES):
     pool.title(", ".join(names))
     before = len(pool.tally.results)
     # With three lanes, Apache's servers and their clients starve on two cores.
-    pool.run(jobs, environment, lanes=2 if catalog.whole and "interop" in names else lanes)
+    pool.run([job for job in jobs if job.name not in tiers.ALONE], environment,
+             lanes=2 if catalog.whole and "interop" in names else lanes)
+    pool.run([job for job in jobs if job.name in tiers.ALONE], environment, lanes=1)
     if catalog.whole and "interop" in names:
         if any(result.outcome in (Outcome.FAILED, Outcome.SKIPPED)
                and result.name.startswith("interop/") for result in pool.tally.results[before:]):

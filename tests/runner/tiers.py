@@ -31,6 +31,10 @@ CI_INTEROP = (
     "test_grpc.WithCredentials.test_python", "test_grpc_types.Python", "test_agent_grpc",
     "test_client_failover.Audit", "test_compatibility", "test_example_checker", "test_host_names")
 
+# These run after the others, one at a time. They require that no call of six clients exceeds its
+# deadline of 3 s, which takes both cores of a small machine.
+ALONE = ("interop/test_client_failover",)
+
 # Arguments of tests/sim/seeds.py. Without --first, fresh, mixed and repeat take fresh seeds.
 SEEDS = {
     Tier.QUICK: {
