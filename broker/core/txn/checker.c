@@ -348,11 +348,11 @@ static bool hand_out(struct checker *checker, const struct transaction *transact
     struct buf body = {0};
     put_with_check_times(half, transaction->attempts + !passed_on, &body);
     request.body = buf_slice(&body);
-    uint64_t asked = channel->id;
+    const struct sent_check check = respondents_describe_check(broker, transaction, channel);
     bool sent = channel_send_request(&broker->channels, channel, &request);
     buf_close(&body);
     if (sent) {
-        open_checks_add(&broker->txn->open_checks, broker->machine, transaction->position, asked);
+        open_checks_add(&broker->txn->open_checks, broker->machine, check);
     }
     return sent;
 }

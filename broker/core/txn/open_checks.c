@@ -8,7 +8,8 @@ struct open_check {
     struct list in_unswept;
     uint64_t position;
     uint64_t last_channel_id; /* The producer that was asked last. */
-    uint32_t owed_by_last;
+    bool last_is_trusted;
+    uint32_t owed_by_last; /* Trusted producers that were asked in a row count as one. */
     uint32_t owed_by_earlier;
 };
 
@@ -48,42 +49,43 @@ void open_checks_sweep(struct open_checks *checks, const struct machine *machine
             CONTAINER_OF(list_pop(&checks->unswept), struct open_check, in_unswept);
         const struct transaction *half = machine_transaction_find(machine, check->position);
         list_append(&checks->unswept, &check->in_unswept);
-        if (half == NULL || half->state != TRANSACTION_PENDING) {
+        if (half == NULL ||
+            (half->state != TRANSACTION_PENDING && half->state != TRANSACTION_EXPIRED)) {
             forget(checks, check);
         }
     }
 }
 
-void open_checks_add(struct open_checks *checks, const struct machine *machine, uint64_t position,
-                     uint64_t channel_id)
+void open_checks_add(struct open_checks *checks, const struct machine *machine,
+                     struct sent_check sent)
 {
-    ASSERT(channel_id != ANONYMOUS_CHANNEL);
+    ASSERT(sent.channel_id != ANONYMOUS_CHANNEL);
     open_checks_sweep(checks, machine, 2);
-    struct open_check *check = find(checks, position);
+    struct open_check *check = find(checks, sent.position);
     if (check == NULL) {
         check = mem_zalloc(sizeof *check);
-        check->position = position;
+        check->position = sent.position;
+        check->owed_by_earlier = sent.inherited;
         map_put(&checks->by_position, &check->node,
                 slice_of(&check->position, sizeof check->position));
         list_append(&checks->unswept, &check->in_unswept);
     }
-    if (check->last_channel_id != channel_id) {
-        check->last_channel_id = channel_id;
+    if (check->last_channel_id != sent.channel_id && !(check->last_is_trusted && sent.is_trusted)) {
         check->owed_by_earlier += check->owed_by_last;
         check->owed_by_last = 0;
     }
+    check->last_channel_id = sent.channel_id;
+    check->last_is_trusted = sent.is_trusted;
     check->owed_by_last++;
 }
 
-/* In doubt, a rollback is booked to an earlier producer, and any other response to the last one. So
- * the last one is taken to have said "rollback" only if the earlier ones cannot explain it. */
+/* An anonymous rollback is booked to an earlier producer, and any other response to the last one.
+ * So the last one is taken to have said "rollback" only if the earlier ones cannot explain it. */
 static bool is_from_last(const struct open_check *check, uint64_t channel_id,
                          enum decision decision)
 {
-    if (channel_id != ANONYMOUS_CHANNEL) {
-        return channel_id == check->last_channel_id;
-    }
-    return decision == DECISION_ROLLBACK ? check->owed_by_earlier == 0 : check->owed_by_last > 0;
+    bool needs_author = channel_id == ANONYMOUS_CHANNEL && decision == DECISION_ROLLBACK;
+    return needs_author ? check->owed_by_earlier == 0 : check->owed_by_last > 0;
 }
 
 struct check_author open_checks_take(struct open_checks *checks, uint64_t position,
@@ -96,7 +98,8 @@ struct check_author open_checks_take(struct open_checks *checks, uint64_t positi
     const struct check_author author = {check->last_channel_id, check->owed_by_earlier == 0};
     uint32_t *owed =
         is_from_last(check, channel_id, decision) ? &check->owed_by_last : &check->owed_by_earlier;
-    *owed -= *owed > 0;
+    ASSERT(*owed > 0);
+    --*owed;
     if (check->owed_by_last == 0 && check->owed_by_earlier == 0) {
         forget(checks, check);
     }

@@ -17,23 +17,31 @@ struct open_checks {
     struct list unswept; /* In the order in which the sweep visits them. */
 };
 
+struct sent_check {
+    uint64_t position; /* Of the half message. */
+    uint64_t channel_id;
+    bool is_trusted; /* This producer's rollback counts by itself. */
+    /* How many check-backs of former leaders can still get a response. */
+    uint32_t inherited;
+};
+
 struct check_author {
     /* The channel that was asked last; ANONYMOUS_CHANNEL if no check-back was open. */
     uint64_t channel_id;
-    /* False if the response may be a late one from a producer that was asked before. */
+    /* False if the response may be a late one from an earlier producer, unless both are trusted. */
     bool is_certain;
 };
 
 void open_checks_init(struct open_checks *checks);
 /* Frees all entries. The struct stays valid. */
 void open_checks_reset(struct open_checks *checks);
-/* Examines up to `max` transactions, and forgets those that are no longer pending. */
+/* Examines up to `max` transactions, and forgets those that have their outcome. */
 void open_checks_sweep(struct open_checks *checks, const struct machine *machine, size_t max);
 
-/* Notes that a check-back about the half message at `position` was sent on a channel. It also
- * sweeps, so that there are at most about twice as many entries as pending transactions. */
-void open_checks_add(struct open_checks *checks, const struct machine *machine, uint64_t position,
-                     uint64_t channel_id);
+/* Notes a check-back. It also sweeps, so that there are at most about twice as many entries as open
+ * transactions. */
+void open_checks_add(struct open_checks *checks, const struct machine *machine,
+                     struct sent_check sent);
 
 /* Takes a response that arrived on `channel_id`, and says who is the author of an anonymous one. */
 struct check_author open_checks_take(struct open_checks *checks, uint64_t position,

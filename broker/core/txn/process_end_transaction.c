@@ -82,13 +82,16 @@ static const struct transaction *find_open(const struct broker *broker,
                : NULL;
 }
 
-/* The sender's "unknown" tells the leader that a check need not wait for the sender. */
+/* The sender's "unknown" tells the leader that a check need not wait for the sender. A checker's
+ * tells it that a check-back has its response. */
 static void take_unknown(struct broker *broker, const struct request *request,
                          const struct operation_end *end)
 {
     if (broker_leads(broker)) {
         const struct transaction *half = find_open(broker, end);
-        if (half != NULL) {
+        if (half != NULL && end->from_check) {
+            respondents_take_unknown(broker, request->channel, half->position);
+        } else if (half != NULL) {
             check_delays_note_unknown(&broker->txn->check_delays, half);
         }
     } else if (request->channel->via == NULL) {
@@ -145,11 +148,7 @@ enum status process_end_transaction(struct broker *broker, struct request *reque
     }
     end.half_position = (uint64_t)position;
     if (decision == DECISION_UNKNOWN) {
-        if (!end.from_check) {
-            take_unknown(broker, request, &end);
-        } else if (broker_leads(broker) && find_open(broker, &end) != NULL) {
-            respondents_take_unknown(broker, request->channel, end.half_position);
-        }
+        take_unknown(broker, request, &end);
         return STATUS_PENDING;
     }
     if ((decision != DECISION_COMMIT && decision != DECISION_ROLLBACK) || position < 0) {

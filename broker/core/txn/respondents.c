@@ -111,6 +111,11 @@ void respondents_sweep(struct broker *broker)
 
 /* --- Ranks -------------------------------------------------------------------------------- */
 
+static struct slice topic_of(const struct transaction *transaction)
+{
+    return transaction->topic == NULL ? slice_text("") : name_slice(&transaction->topic->name);
+}
+
 static struct inquiry inquiry_of(const struct broker *broker, const struct transaction *transaction,
                                  struct slice topic)
 {
@@ -460,6 +465,19 @@ static bool is_too_soon(const struct broker *broker, const struct transaction *t
            clock_monotonic_ms(broker->ports->clock) - broker->led_since_ms < grace_ms;
 }
 
+struct sent_check respondents_describe_check(const struct broker *broker,
+                                             const struct transaction *transaction,
+                                             const struct channel *asked)
+{
+    const struct inquiry inquiry = inquiry_of(broker, transaction, topic_of(transaction));
+    // Each attempt leaves at most one check-back open, and the last one may not have been logged.
+    bool is_inherited = transaction->stored_ms < broker->txn->respondents.led_since_ms;
+    return (struct sent_check){.position = transaction->position,
+                               .channel_id = asked->id,
+                               .is_trusted = rank_of_channel(&inquiry, asked) == RANK_SAME_TOPIC,
+                               .inherited = is_inherited ? transaction->attempts + 1 : 0};
+}
+
 static uint64_t identity_of(const struct broker *broker, const struct channel *speaker)
 {
     bool is_known =
@@ -503,9 +521,7 @@ bool respondents_take_denial(struct broker *broker, const struct channel *speake
     if (speaker == NULL) {
         return false;
     }
-    struct slice topic =
-        transaction->topic == NULL ? slice_text("") : name_slice(&transaction->topic->name);
-    struct inquiry inquiry = inquiry_of(broker, transaction, topic);
+    struct inquiry inquiry = inquiry_of(broker, transaction, topic_of(transaction));
     inquiry.poll = poll_find(broker, transaction->position);
     const struct census census = take_census(&inquiry, transaction, speaker);
     bool unanimous =

@@ -11,6 +11,7 @@
 #define BROKER_CORE_TXN_RESPONDENTS_H
 
 #include "broker/core/channel/channel.h"
+#include "broker/core/txn/open_checks.h"
 #include "broker/machine/machine.h"
 
 struct broker;
@@ -44,6 +45,11 @@ struct channel *respondents_sender(const struct broker *broker,
  * It also forgets the rollback responses to the previous check-back. */
 struct channel *respondents_pick(struct broker *broker, const struct transaction *transaction,
                                  const struct message *half);
+
+/* What open_checks_add() needs to know of a check-back that is about to go to `asked`. */
+struct sent_check respondents_describe_check(const struct broker *broker,
+                                             const struct transaction *transaction,
+                                             const struct channel *asked);
 
 /* Call this when `speaker` has responded to a check-back of an open transaction with "rollback".
  * Returns true if the rollback is to be logged. Otherwise it counts as "unknown", and the

@@ -170,18 +170,23 @@ static bool is_committed(const struct half *half)
     return find(half)->state == TRANSACTION_COMMITTED || find(half)->claim == CLAIM_OPEN;
 }
 
-/* The same replica leads again, as one that knows nothing of the former leader's clients. */
-static void fail_over(void)
+/* The same replica leads again, as one that knows nothing of the former leader's checks. */
+static void change_leader(void)
 {
-    for (unsigned i = 0; i < producer_count; i++) {
-        die(&producers[i]);
-    }
     struct broker *leader = &harness_leader(harness)->broker;
     const struct replica_state leading = leader->state;
     broker_on_state(leader,
                     &(struct replica_state){.role = REPLICA_FOLLOWER, .term = leading.term});
     broker_on_state(leader, &leading);
     harness_commit(harness);
+}
+
+static void fail_over(void)
+{
+    for (unsigned i = 0; i < producer_count; i++) {
+        die(&producers[i]);
+    }
+    change_leader();
 }
 
 /* --- Whom --------------------------------------------------------------------------------- */
@@ -522,6 +527,60 @@ static void a_member_that_never_responds_does_not_block_a_rollback(void **state)
     assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
 }
 
+static void a_late_rollback_counts_if_only_senders_of_the_topic_were_asked(void **state)
+{
+    (void)state;
+    const struct producer *first = start_sender_of("T", NULL);
+    const struct producer *second = start_sender_of("T", NULL);
+    const struct half half = orphan();
+    run(40000);
+    assert_true(first->checks == 1 && second->checks == 1);
+    end(first, &half, ROLLBACK, "true");
+    assert_true(find(&half)->notes.provisional_ms > 0);
+}
+
+static void a_late_rollback_counts_for_an_expired_transaction(void **state)
+{
+    (void)state;
+    const struct producer *payments = start_sender_of("T", NULL);
+    const struct half half = orphan();
+    run(9 * MINUTE_MS);
+    assert_int_equal(find(&half)->state, TRANSACTION_EXPIRED);
+    end(payments, &half, ROLLBACK, "true");
+    assert_true(find(&half)->notes.provisional_ms > 0);
+}
+
+static void a_rollback_that_a_former_leader_asked_for_is_not_the_senders(void **state)
+{
+    (void)state;
+    const struct producer *orders = start_sender_of("O", NULL);
+    const struct half half = orphan();
+    run(3 * MINUTE_MS);
+    change_leader();
+    struct producer *payments = start_sender_of("T", NULL);
+    run(31000);
+    assert_int_equal(payments->checks, 1);
+    for (unsigned i = 0; i < orders->checks; i++) {
+        end(orders, &half, ROLLBACK, "true");
+        run(1000);
+    }
+    assert_int_equal(find(&half)->state, TRANSACTION_PENDING);
+    assert_int_equal(find(&half)->notes.provisional_ms, 0);
+    payments->answer = ROLLBACK;
+    run(2 * MINUTE_MS);
+    assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
+}
+
+static void an_unknown_through_a_follower_leaves_no_check_open(void **state)
+{
+    (void)state;
+    const struct producer *far = start_at(1, UNKNOWN);
+    orphan();
+    run(7000);
+    assert_int_equal(far->checks, 1);
+    assert_int_equal(harness_leader(harness)->broker.txn->open_checks.by_position.count, 0);
+}
+
 /* --- When --------------------------------------------------------------------------------- */
 
 static void a_slow_local_transaction_is_not_asked_about(void **state)
@@ -637,6 +696,10 @@ int main(void)
         TEST(a_late_rollback_is_not_taken_for_that_of_the_next_producer),
         TEST(a_repeated_rollback_is_not_taken_for_that_of_a_restarted_sender),
         TEST(a_member_that_never_responds_does_not_block_a_rollback),
+        TEST(a_late_rollback_counts_if_only_senders_of_the_topic_were_asked),
+        TEST(a_late_rollback_counts_for_an_expired_transaction),
+        TEST(a_rollback_that_a_former_leader_asked_for_is_not_the_senders),
+        TEST(an_unknown_through_a_follower_leaves_no_check_open),
         TEST(a_slow_local_transaction_is_not_asked_about),
         TEST(a_silent_sender_is_asked_one_interval_later),
         TEST(unknown_and_an_immunity_keep_their_time),
