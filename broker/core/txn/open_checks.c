@@ -11,6 +11,7 @@ struct open_check {
     bool last_is_trusted;
     uint32_t owed_by_last; /* Trusted producers that were asked in a row count as one. */
     uint32_t owed_by_earlier;
+    uint32_t doubted; /* The rollbacks that were booked to earlier producers without proof. */
 };
 
 static struct open_check *find(const struct open_checks *checks, uint64_t position)
@@ -79,13 +80,20 @@ void open_checks_add(struct open_checks *checks, const struct machine *machine,
     check->owed_by_last++;
 }
 
-/* An anonymous rollback is booked to an earlier producer, and any other response to the last one.
- * So the last one is taken to have said "rollback" only if the earlier ones cannot explain it. */
-static bool is_from_last(const struct open_check *check, uint64_t channel_id,
-                         enum decision decision)
+/* The last producer is taken to have said "rollback" only if the earlier ones cannot explain all
+ * rollbacks. They may still respond after that, so a confirmation needs the same proof again. */
+static void book_anonymous_rollback(struct open_check *check)
 {
-    bool needs_author = channel_id == ANONYMOUS_CHANNEL && decision == DECISION_ROLLBACK;
-    return needs_author ? check->owed_by_earlier == 0 : check->owed_by_last > 0;
+    if (check->owed_by_earlier > 0) {
+        check->owed_by_earlier--;
+        check->doubted++;
+        return;
+    }
+    check->owed_by_last--;
+    check->owed_by_earlier =
+        check->doubted < check->owed_by_last ? check->doubted : check->owed_by_last;
+    check->owed_by_last -= check->owed_by_earlier;
+    check->doubted = 0;
 }
 
 struct check_author open_checks_take(struct open_checks *checks, uint64_t position,
@@ -96,10 +104,14 @@ struct check_author open_checks_take(struct open_checks *checks, uint64_t positi
         return (struct check_author){.channel_id = ANONYMOUS_CHANNEL};
     }
     const struct check_author author = {check->last_channel_id, check->owed_by_earlier == 0};
-    uint32_t *owed =
-        is_from_last(check, channel_id, decision) ? &check->owed_by_last : &check->owed_by_earlier;
-    ASSERT(*owed > 0);
-    --*owed;
+    ASSERT(check->owed_by_last > 0 || check->owed_by_earlier > 0);
+    if (channel_id == ANONYMOUS_CHANNEL && decision == DECISION_ROLLBACK) {
+        book_anonymous_rollback(check);
+    } else if (check->owed_by_last > 0) {
+        check->owed_by_last--;
+    } else {
+        check->owed_by_earlier--;
+    }
     if (check->owed_by_last == 0 && check->owed_by_earlier == 0) {
         forget(checks, check);
     }

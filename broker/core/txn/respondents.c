@@ -486,7 +486,7 @@ static uint64_t identity_of(const struct broker *broker, const struct channel *s
 }
 
 /* Returns the producer whose rollback arrived on `speaker`. Returns NULL if it has disconnected, or
- * if it is unclear who responded. The check-back is then repeated. */
+ * if it is unclear who responded. A pending transaction is then checked again. */
 static const struct channel *find_denier(struct broker *broker, const struct channel *speaker,
                                          uint64_t position)
 {

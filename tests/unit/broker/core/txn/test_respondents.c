@@ -581,6 +581,24 @@ static void an_unknown_through_a_follower_leaves_no_check_open(void **state)
     assert_int_equal(harness_leader(harness)->broker.txn->open_checks.by_position.count, 0);
 }
 
+static void a_late_rollback_does_not_confirm_the_senders_premature_one(void **state)
+{
+    (void)state;
+    const struct producer *orders = start_sender_of("O", NULL);
+    const struct half half = orphan();
+    run(7000);
+    struct producer *payments = start_sender_of("T", ROLLBACK);
+    run(31000);
+    assert_true(find(&half)->notes.provisional_ms > 0);
+    payments->answer = NULL;
+    payments->checks = 0;
+    run(70000);
+    assert_true(orders->checks == 1 && payments->checks == 1);
+    end(orders, &half, ROLLBACK, "true");
+    end(payments, &half, COMMIT, "true");
+    assert_true(is_committed(&half));
+}
+
 /* --- When --------------------------------------------------------------------------------- */
 
 static void a_slow_local_transaction_is_not_asked_about(void **state)
@@ -700,6 +718,7 @@ int main(void)
         TEST(a_late_rollback_counts_for_an_expired_transaction),
         TEST(a_rollback_that_a_former_leader_asked_for_is_not_the_senders),
         TEST(an_unknown_through_a_follower_leaves_no_check_open),
+        TEST(a_late_rollback_does_not_confirm_the_senders_premature_one),
         TEST(a_slow_local_transaction_is_not_asked_about),
         TEST(a_silent_sender_is_asked_one_interval_later),
         TEST(unknown_and_an_immunity_keep_their_time),
