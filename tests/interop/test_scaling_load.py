@@ -68,6 +68,12 @@ class Operator:
         for operation in operations:
             wait_for(f"operation {operation}", lambda number=operation: has_ended(number), 900)
 
+    def print_elections(self):
+        """Tells a planned transfer from an election that a stalled machine caused."""
+        print(*sorted(f"{line} ({log.stem})" for log in Path(self.network.directory).glob("mq*.log")
+                      for line in log.read_text(errors="replace").splitlines()
+                      if "elected leader" in line or "transfer" in line), sep="\n")
+
     def wait_well(self):
         wait_for("good health", lambda: self.attempt("cluster", "status").returncode == 0, 120)
 
@@ -240,6 +246,8 @@ class Scaling(unittest.TestCase):
         self.grow(operator, application)
         self.shrink(operator, application)
         application.stop()
+        if application.failures:
+            operator.print_elections()
         self.audit(application)
 
 
