@@ -471,11 +471,15 @@ struct sent_check respondents_describe_check(const struct broker *broker,
 {
     const struct inquiry inquiry = inquiry_of(broker, transaction, topic_of(transaction));
     // Each attempt leaves at most one check-back open, and the last one may not have been logged.
+    uint32_t open_max = transaction->attempts + 1;
+    if (transaction->decided_ms != 0) { // A recheck has reset the attempts.
+        open_max += live_transaction_check_max(&broker->live);
+    }
     bool is_inherited = transaction->stored_ms < broker->txn->respondents.led_since_ms;
     return (struct sent_check){.position = transaction->position,
                                .channel_id = asked->id,
                                .is_trusted = rank_of_channel(&inquiry, asked) == RANK_SAME_TOPIC,
-                               .inherited = is_inherited ? transaction->attempts + 1 : 0};
+                               .inherited = is_inherited ? open_max : 0};
 }
 
 static uint64_t identity_of(const struct broker *broker, const struct channel *speaker)

@@ -599,6 +599,27 @@ static void a_late_rollback_does_not_confirm_the_senders_premature_one(void **st
     assert_true(is_committed(&half));
 }
 
+static void a_new_leader_allows_for_the_checks_before_a_recheck(void **state)
+{
+    (void)state;
+    const struct producer *orders = start_sender_of("O", NULL);
+    const struct half half = orphan();
+    run(9 * MINUTE_MS);
+    harness_send(orders->pipe, 7112, 3, COMMAND_FLAG_ONEWAY, NO_BODY, "position", half.position,
+                 "action", "recheck", NULL);
+    harness_commit(harness);
+    change_leader();
+    const struct producer *payments = start_sender_of("T", NULL);
+    run(31000);
+    assert_true(payments->checks > 0);
+    for (unsigned i = 0; i < orders->checks; i++) {
+        end(orders, &half, ROLLBACK, "true");
+        run(STEP_MS);
+    }
+    assert_int_equal(find(&half)->state, TRANSACTION_PENDING);
+    assert_int_equal(find(&half)->notes.provisional_ms, 0);
+}
+
 /* --- When --------------------------------------------------------------------------------- */
 
 static void a_slow_local_transaction_is_not_asked_about(void **state)
@@ -719,6 +740,7 @@ int main(void)
         TEST(a_rollback_that_a_former_leader_asked_for_is_not_the_senders),
         TEST(an_unknown_through_a_follower_leaves_no_check_open),
         TEST(a_late_rollback_does_not_confirm_the_senders_premature_one),
+        TEST(a_new_leader_allows_for_the_checks_before_a_recheck),
         TEST(a_slow_local_transaction_is_not_asked_about),
         TEST(a_silent_sender_is_asked_one_interval_later),
         TEST(unknown_and_an_immunity_keep_their_time),
