@@ -25,9 +25,13 @@ void log_clock_init(struct log_clock *log_clock, const struct clock *clock)
 
 uint64_t log_clock_group_ms(const struct log_clock *log_clock)
 {
-    uint64_t steady_ms = log_clock->group.time_ms + since_ms(log_clock, log_clock->group);
+    uint64_t elapsed_ms = since_ms(log_clock, log_clock->group);
+    uint64_t steady_ms = log_clock->group.time_ms + elapsed_ms;
     uint64_t wall_ms = clock_wall_ms(log_clock->clock);
-    return log_clock->on_wall && clocks_agree(wall_ms, steady_ms) ? wall_ms : steady_ms;
+    // A clock that was a little ahead at the last vote must not get the tolerance a second time.
+    bool trusted = log_clock->on_wall && clocks_agree(wall_ms, steady_ms) &&
+                   clocks_agree(wall_ms, log_clock->reached_ms + elapsed_ms);
+    return trusted ? wall_ms : steady_ms;
 }
 
 uint64_t log_clock_guess_ms(const struct log_clock *log_clock)
