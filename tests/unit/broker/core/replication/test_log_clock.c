@@ -88,6 +88,16 @@ static void a_jump_between_two_votes_stamps_no_entry(void **state)
     assert_int_equal(log_clock_now_ms(&log_clock), true_ms());
 }
 
+static void two_small_jumps_do_not_add_up(void **state)
+{
+    (void)state;
+    vote(2, 0, 0);
+    hands.wall_ms += CLOCK_TOLERANCE_MS - 1;
+    vote(2, 0, 0);
+    hands.wall_ms += CLOCK_TOLERANCE_MS - 1;
+    assert_in_range(log_clock_now_ms(&log_clock), true_ms(), true_ms() + CLOCK_TOLERANCE_MS);
+}
+
 static void a_majority_that_moves_is_followed_after_a_moment(void **state)
 {
     (void)state;
@@ -173,6 +183,7 @@ int main(void)
         TEST(one_wrong_clock_moves_nothing),
         TEST(the_first_agreement_ends_the_time_of_a_dispute_at_once),
         TEST(a_jump_between_two_votes_stamps_no_entry),
+        TEST(two_small_jumps_do_not_add_up),
         TEST(a_majority_that_moves_is_followed_after_a_moment),
         TEST(in_a_dispute_the_time_goes_on_from_the_log_at_full_speed),
         TEST(a_lone_clock_is_believed_only_when_it_keeps_to_its_step),
