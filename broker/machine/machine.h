@@ -130,6 +130,7 @@ struct transaction_notes {
     bool confirmed;          /* Its sender decided it. */
     bool contested;          /* Another group claimed it before it was stored here. */
     bool disputed;           /* It has a contradiction (which may also come later). */
+    bool lost_count;         /* From level 5 on: its attempts were reset more than once. */
 };
 
 /* A half message whose outcome is open, or is remembered. */

@@ -452,6 +452,11 @@ static struct census take_census(const struct inquiry *inquiry,
     return census;
 }
 
+static bool is_inherited(const struct broker *broker, const struct transaction *transaction)
+{
+    return transaction->stored_ms < broker->txn->respondents.led_since_ms;
+}
+
 /* Whether this leader is too new to accept a rollback from unknown producers. After a failover, an
  * idle producer needs up to a minute to find the new leader, and another service may get there
  * first. An early first rollback need not wait, because it is provisional and a commit by
@@ -461,7 +466,7 @@ static bool is_too_soon(const struct broker *broker, const struct transaction *t
     uint64_t grace_ms = grace_ms_of(broker);
     bool binds = transaction->notes.provisional_ms != 0 ||
                  broker_now_ms(broker) >= transaction->stored_ms + grace_ms;
-    return binds && transaction->stored_ms < broker->txn->respondents.led_since_ms &&
+    return binds && is_inherited(broker, transaction) &&
            clock_monotonic_ms(broker->ports->clock) - broker->led_since_ms < grace_ms;
 }
 
@@ -475,11 +480,10 @@ struct sent_check respondents_describe_check(const struct broker *broker,
     if (transaction->decided_ms != 0) { // A recheck has reset the attempts.
         open_max += live_transaction_check_max(&broker->live);
     }
-    bool is_inherited = transaction->stored_ms < broker->txn->respondents.led_since_ms;
     return (struct sent_check){.position = transaction->position,
                                .channel_id = asked->id,
                                .is_trusted = rank_of_channel(&inquiry, asked) == RANK_SAME_TOPIC,
-                               .inherited = is_inherited ? open_max : 0};
+                               .inherited = is_inherited(broker, transaction) ? open_max : 0};
 }
 
 static uint64_t identity_of(const struct broker *broker, const struct channel *speaker)
@@ -492,13 +496,18 @@ static uint64_t identity_of(const struct broker *broker, const struct channel *s
 /* Returns the producer whose rollback arrived on `speaker`. Returns NULL if it has disconnected, or
  * if it is unclear who responded. A pending transaction is then checked again. */
 static const struct channel *find_denier(struct broker *broker, const struct channel *speaker,
-                                         uint64_t position)
+                                         const struct transaction *transaction)
 {
+    uint64_t position = transaction->position;
     uint64_t identity = identity_of(broker, speaker);
     const struct check_author author =
         open_checks_take(&broker->txn->open_checks, position, identity, DECISION_ROLLBACK);
     if (identity != ANONYMOUS_CHANNEL || author.channel_id == ANONYMOUS_CHANNEL) {
         return speaker;
+    }
+    // Former leaders may have left any number of check-backs open, so asking again proves nothing.
+    if (transaction->notes.lost_count && is_inherited(broker, transaction)) {
+        return NULL;
     }
     const struct channel *denier =
         author.is_certain ? channels_find(&broker->channels, author.channel_id) : NULL;
@@ -521,7 +530,7 @@ bool respondents_take_denial(struct broker *broker, const struct channel *speake
                              const struct transaction *transaction)
 {
     ASSERT(broker_leads(broker));
-    speaker = find_denier(broker, speaker, transaction->position);
+    speaker = find_denier(broker, speaker, transaction);
     if (speaker == NULL) {
         return false;
     }

@@ -47,6 +47,8 @@ static void check_anew(struct machine *machine, struct transaction *transaction,
 {
     transaction_move(machine, transaction,
                      transaction->claim == CLAIM_OPEN ? MOVE_CLAIM : MOVE_RECHECK, due_ms);
+    transaction->notes.lost_count |= machine->feature_level >= FEATURE_LEVEL_5 &&
+                                     transaction->decided_ms != 0 && transaction->attempts > 0;
     transaction->attempts = 0;
     transaction->notes.provisional_ms = 0;
     transaction->notes.denied_late = false;

@@ -599,17 +599,18 @@ static void a_late_rollback_does_not_confirm_the_senders_premature_one(void **st
     assert_true(is_committed(&half));
 }
 
-static void a_new_leader_allows_for_the_checks_before_a_recheck(void **state)
+static void roll_back_late_after_rechecks(unsigned rechecks)
 {
-    (void)state;
     const struct producer *orders = start_sender_of("O", NULL);
     const struct half half = orphan();
-    run(9 * MINUTE_MS);
-    harness_send(orders->pipe, 7112, 3, COMMAND_FLAG_ONEWAY, NO_BODY, "position", half.position,
-                 "action", "recheck", NULL);
-    harness_commit(harness);
+    for (unsigned i = 0; i < rechecks; i++) {
+        run(9 * MINUTE_MS);
+        harness_send(orders->pipe, 7112, 3, COMMAND_FLAG_ONEWAY, NO_BODY, "position", half.position,
+                     "action", "recheck", NULL);
+        harness_commit(harness);
+    }
     change_leader();
-    const struct producer *payments = start_sender_of("T", NULL);
+    struct producer *payments = start_sender_of("T", NULL);
     run(31000);
     assert_true(payments->checks > 0);
     for (unsigned i = 0; i < orders->checks; i++) {
@@ -618,6 +619,21 @@ static void a_new_leader_allows_for_the_checks_before_a_recheck(void **state)
     }
     assert_int_equal(find(&half)->state, TRANSACTION_PENDING);
     assert_int_equal(find(&half)->notes.provisional_ms, 0);
+    payments->answer = COMMIT;
+    run(2 * MINUTE_MS);
+    assert_true(is_committed(&half));
+}
+
+static void a_new_leader_allows_for_the_checks_before_a_recheck(void **state)
+{
+    (void)state;
+    roll_back_late_after_rechecks(1);
+}
+
+static void a_new_leader_allows_for_the_checks_before_several_rechecks(void **state)
+{
+    (void)state;
+    roll_back_late_after_rechecks(3);
 }
 
 /* --- When --------------------------------------------------------------------------------- */
@@ -741,6 +757,7 @@ int main(void)
         TEST(an_unknown_through_a_follower_leaves_no_check_open),
         TEST(a_late_rollback_does_not_confirm_the_senders_premature_one),
         TEST(a_new_leader_allows_for_the_checks_before_a_recheck),
+        TEST(a_new_leader_allows_for_the_checks_before_several_rechecks),
         TEST(a_slow_local_transaction_is_not_asked_about),
         TEST(a_silent_sender_is_asked_one_interval_later),
         TEST(unknown_and_an_immunity_keep_their_time),
