@@ -121,6 +121,8 @@ enum transaction_claim {
     CLAIM_LOST = 2, /* ROLLED_BACK as a duplicate: another group delivers it. */
 };
 
+enum { RESET_ATTEMPTS_UNIT = 8, RESET_ATTEMPTS_UNKNOWN = 7 }; /* A row has three bits for them. */
+
 /* What feature level 4 keeps of a transaction; zeroed below it. */
 struct transaction_notes {
     uint64_t sent_ms;        /* By its producer's clock, but no later than it was stored. */
@@ -130,7 +132,9 @@ struct transaction_notes {
     bool confirmed;          /* Its sender decided it. */
     bool contested;          /* Another group claimed it before it was stored here. */
     bool disputed;           /* It has a contradiction (which may also come later). */
-    bool lost_count;         /* From level 5 on: its attempts were reset more than once. */
+    /* From level 5 on: the attempts that rechecks and resends have reset, in RESET_ATTEMPTS_UNITs
+     * and rounded up; or RESET_ATTEMPTS_UNKNOWN if they are more. */
+    uint8_t reset_attempts;
 };
 
 /* A half message whose outcome is open, or is remembered. */

@@ -12,6 +12,7 @@ struct open_check {
     uint32_t owed_by_last; /* Trusted producers that were asked in a row count as one. */
     uint32_t owed_by_earlier;
     uint32_t doubted; /* The rollbacks that were booked to earlier producers without proof. */
+    uint64_t stage;   /* In which those arrived. */
 };
 
 static struct open_check *find(const struct open_checks *checks, uint64_t position)
@@ -80,6 +81,24 @@ void open_checks_add(struct open_checks *checks, const struct machine *machine,
     check->owed_by_last++;
 }
 
+/* Assumes that the doubted rollbacks came from the last producer, so the earlier ones still owe. */
+static void restart_proof(struct open_check *check)
+{
+    uint32_t rebooked = check->doubted < check->owed_by_last ? check->doubted : check->owed_by_last;
+    check->owed_by_earlier += rebooked;
+    check->owed_by_last -= rebooked;
+    check->doubted = 0;
+}
+
+void open_checks_set_stage(struct open_checks *checks, uint64_t position, uint64_t stage)
+{
+    struct open_check *check = find(checks, position);
+    if (check != NULL && check->stage != stage) {
+        check->stage = stage;
+        restart_proof(check);
+    }
+}
+
 /* The last producer is taken to have said "rollback" only if the earlier ones cannot explain all
  * rollbacks. They may still respond after that, so a confirmation needs the same proof again. */
 static void book_anonymous_rollback(struct open_check *check)
@@ -90,10 +109,7 @@ static void book_anonymous_rollback(struct open_check *check)
         return;
     }
     check->owed_by_last--;
-    check->owed_by_earlier =
-        check->doubted < check->owed_by_last ? check->doubted : check->owed_by_last;
-    check->owed_by_last -= check->owed_by_earlier;
-    check->doubted = 0;
+    restart_proof(check);
 }
 
 struct check_author open_checks_take(struct open_checks *checks, uint64_t position,

@@ -43,6 +43,10 @@ void open_checks_sweep(struct open_checks *checks, const struct machine *machine
 void open_checks_add(struct open_checks *checks, const struct machine *machine,
                      struct sent_check sent);
 
+/* Call this before taking a rollback. `stage` is any number that changes when a rollback gets
+ * another effect. The rollbacks of other stages then prove nothing about the author of this one. */
+void open_checks_set_stage(struct open_checks *checks, uint64_t position, uint64_t stage);
+
 /* Takes a response that arrived on `channel_id`, and says who is the author of an anonymous one. */
 struct check_author open_checks_take(struct open_checks *checks, uint64_t position,
                                      uint64_t channel_id, enum decision decision);

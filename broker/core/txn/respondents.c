@@ -470,16 +470,23 @@ static bool is_too_soon(const struct broker *broker, const struct transaction *t
            clock_monotonic_ms(broker->ports->clock) - broker->led_since_ms < grace_ms;
 }
 
+/* An upper bound of the attempts that rechecks and resends have reset. Below feature level 5 the
+ * row does not count them, so this assumes one round of checks at the default settings. */
+static uint32_t reset_attempts_of(const struct broker *broker,
+                                  const struct transaction *transaction)
+{
+    bool is_uncounted = machine_feature_level(broker->machine) < FEATURE_LEVEL_5 &&
+                        transaction->decided_ms != 0 && transaction->last_check_ms != 0;
+    return (is_uncounted ? 2U : transaction->notes.reset_attempts) * RESET_ATTEMPTS_UNIT;
+}
+
 struct sent_check respondents_describe_check(const struct broker *broker,
                                              const struct transaction *transaction,
                                              const struct channel *asked)
 {
     const struct inquiry inquiry = inquiry_of(broker, transaction, topic_of(transaction));
     // Each attempt leaves at most one check-back open, and the last one may not have been logged.
-    uint32_t open_max = transaction->attempts + 1;
-    if (transaction->decided_ms != 0) { // A recheck has reset the attempts.
-        open_max += live_transaction_check_max(&broker->live);
-    }
+    uint32_t open_max = reset_attempts_of(broker, transaction) + transaction->attempts + 1;
     return (struct sent_check){.position = transaction->position,
                                .channel_id = asked->id,
                                .is_trusted = rank_of_channel(&inquiry, asked) == RANK_SAME_TOPIC,
@@ -493,6 +500,17 @@ static uint64_t identity_of(const struct broker *broker, const struct channel *s
     return is_known ? speaker->id : ANONYMOUS_CHANNEL;
 }
 
+/* The log time since which a rollback has had its present effect. It is provisional when checks
+ * begin, and binds once a grace has ended. */
+static uint64_t stage_of(const struct broker *broker, const struct transaction *transaction)
+{
+    uint64_t begun_ms =
+        transaction->decided_ms != 0 ? transaction->decided_ms : transaction->stored_ms;
+    uint64_t binds_ms = transaction->notes.provisional_ms != 0 ? transaction->notes.provisional_ms
+                                                               : begun_ms + grace_ms_of(broker);
+    return broker_now_ms(broker) >= binds_ms ? binds_ms : begun_ms;
+}
+
 /* Returns the producer whose rollback arrived on `speaker`. Returns NULL if it has disconnected, or
  * if it is unclear who responded. A pending transaction is then checked again. */
 static const struct channel *find_denier(struct broker *broker, const struct channel *speaker,
@@ -500,13 +518,15 @@ static const struct channel *find_denier(struct broker *broker, const struct cha
 {
     uint64_t position = transaction->position;
     uint64_t identity = identity_of(broker, speaker);
+    open_checks_set_stage(&broker->txn->open_checks, position, stage_of(broker, transaction));
     const struct check_author author =
         open_checks_take(&broker->txn->open_checks, position, identity, DECISION_ROLLBACK);
     if (identity != ANONYMOUS_CHANNEL || author.channel_id == ANONYMOUS_CHANNEL) {
         return speaker;
     }
     // Former leaders may have left any number of check-backs open, so asking again proves nothing.
-    if (transaction->notes.lost_count && is_inherited(broker, transaction)) {
+    if (transaction->notes.reset_attempts == RESET_ATTEMPTS_UNKNOWN &&
+        is_inherited(broker, transaction)) {
         return NULL;
     }
     const struct channel *denier =

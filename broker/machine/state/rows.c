@@ -396,7 +396,7 @@ enum {
     NOTE_DISPUTED = 4,
     NOTE_DENIED_LATE = 8,
     NOTE_YIELDED = 16,
-    NOTE_LOST_COUNT = 32,
+    NOTE_RESET_ATTEMPTS_SHIFT = 5, /* The three highest bits. */
 };
 
 _Static_assert(TRANSACTION_ROW_SIZE + EXTENSION_SIZE == EXTENDED_OUTCOME_SIZE,
@@ -409,7 +409,8 @@ static void put_extension(const struct transaction_row *row, size_t begin, struc
         (uint8_t)((notes->confirmed ? NOTE_CONFIRMED : 0) |
                   (notes->contested ? NOTE_CONTESTED : 0) | (notes->disputed ? NOTE_DISPUTED : 0) |
                   (notes->denied_late ? NOTE_DENIED_LATE : 0) |
-                  (notes->yielded ? NOTE_YIELDED : 0) | (notes->lost_count ? NOTE_LOST_COUNT : 0));
+                  (notes->yielded ? NOTE_YIELDED : 0) |
+                  notes->reset_attempts << NOTE_RESET_ATTEMPTS_SHIFT);
     if ((row->variant.rule | notes->sent_ms | notes->provisional_ms | flags) != 0) {
         out->data[begin + TRANSACTION_AT_STATE] |= STATE_EXTENDED;
         variant_encode(&row->variant, buf_extend(out, VARIANT_SIZE));
@@ -430,13 +431,13 @@ static void take_extension(struct cursor *cursor, struct transaction_row *row)
     row->notes.disputed = (flags & NOTE_DISPUTED) != 0;
     row->notes.denied_late = (flags & NOTE_DENIED_LATE) != 0;
     row->notes.yielded = (flags & NOTE_YIELDED) != 0;
-    row->notes.lost_count = (flags & NOTE_LOST_COUNT) != 0;
+    row->notes.reset_attempts = flags >> NOTE_RESET_ATTEMPTS_SHIFT;
     if (variant != NULL) {
         row->variant = variant_decode(variant);
         cursor->failed |= memcmp(row->variant.digest.bytes, variant + 4, MESSAGE_DIGEST_SIZE) != 0;
     }
-    cursor->failed |= flags >= 2 * NOTE_LOST_COUNT || (row->variant.rule | row->notes.sent_ms |
-                                                       row->notes.provisional_ms | flags) == 0;
+    cursor->failed |=
+        (row->variant.rule | row->notes.sent_ms | row->notes.provisional_ms | flags) == 0;
 }
 
 size_t outcome_row_size(struct slice rows)

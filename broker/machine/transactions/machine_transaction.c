@@ -47,8 +47,12 @@ static void check_anew(struct machine *machine, struct transaction *transaction,
 {
     transaction_move(machine, transaction,
                      transaction->claim == CLAIM_OPEN ? MOVE_CLAIM : MOVE_RECHECK, due_ms);
-    transaction->notes.lost_count |= machine->feature_level >= FEATURE_LEVEL_5 &&
-                                     transaction->decided_ms != 0 && transaction->attempts > 0;
+    if (machine->feature_level >= FEATURE_LEVEL_5) {
+        uint32_t units = transaction->notes.reset_attempts +
+                         (transaction->attempts + RESET_ATTEMPTS_UNIT - 1) / RESET_ATTEMPTS_UNIT;
+        transaction->notes.reset_attempts =
+            (uint8_t)(units < RESET_ATTEMPTS_UNKNOWN ? units : RESET_ATTEMPTS_UNKNOWN);
+    }
     transaction->attempts = 0;
     transaction->notes.provisional_ms = 0;
     transaction->notes.denied_late = false;

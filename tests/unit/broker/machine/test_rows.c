@@ -408,6 +408,22 @@ static void the_transaction_row_is_as_the_golden_file(void **state)
     buf_close(&out);
 }
 
+static void a_transaction_row_keeps_its_reset_attempts(void **state)
+{
+    (void)state;
+    for (uint8_t units = 0; units <= (uint8_t)RESET_ATTEMPTS_UNKNOWN; units++) {
+        const struct transaction_row row = {.state = TRANSACTION_PENDING,
+                                            .notes.reset_attempts = units};
+        struct buf out = {0};
+        transaction_row_encode(&row, &out);
+        struct transaction_row decoded;
+        assert_int_equal(transaction_row_decode(buf_slice(&out), &decoded), STATUS_OK);
+        assert_int_equal(decoded.notes.reset_attempts, units);
+        assert_false(decoded.notes.yielded);
+        buf_close(&out);
+    }
+}
+
 static enum status decode_delayed(struct slice bytes)
 {
     struct delayed_row row;
@@ -541,6 +557,7 @@ int main(void)
         cmocka_unit_test(the_lock_row_is_as_the_golden_file),
         cmocka_unit_test(the_rows_of_popping_are_as_the_golden_files),
         cmocka_unit_test(the_transaction_row_is_as_the_golden_file),
+        cmocka_unit_test(a_transaction_row_keeps_its_reset_attempts),
         cmocka_unit_test(the_row_of_a_delayed_message_is_as_the_golden_file),
         cmocka_unit_test(the_rows_of_a_segment_are_as_the_golden_files),
         cmocka_unit_test(a_recognised_message_is_as_the_golden_file),

@@ -609,6 +609,7 @@ static void roll_back_late_after_rechecks(unsigned rechecks)
                      "action", "recheck", NULL);
         harness_commit(harness);
     }
+    harness_leader(harness)->settings.transaction_check_max = 5; // It says nothing of the past.
     change_leader();
     struct producer *payments = start_sender_of("T", NULL);
     run(31000);
@@ -634,6 +635,41 @@ static void a_new_leader_allows_for_the_checks_before_several_rechecks(void **st
 {
     (void)state;
     roll_back_late_after_rechecks(3);
+}
+
+static void a_new_leader_allows_for_more_checks_than_the_row_counts(void **state)
+{
+    (void)state;
+    roll_back_late_after_rechecks(6);
+}
+
+static void a_resend_causes_no_burst_of_checks(void **state)
+{
+    (void)state;
+    const struct half half = orphan();
+    run(1000);
+    fail_over();
+    struct producer *payments = start(ROLLBACK);
+    half_count--;
+    open_in(payments, "T", "");
+    run(3 * MINUTE_MS);
+    assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
+    assert_in_range(payments->checks, 2, 4);
+}
+
+static void a_late_rollback_does_not_make_the_senders_premature_one_late(void **state)
+{
+    (void)state;
+    const struct producer *orders = start_sender_of("O", NULL);
+    const struct half half = orphan();
+    run(7000);
+    const struct producer *payments = start_sender_of("T", NULL);
+    run(31000);
+    end(payments, &half, ROLLBACK, "true");
+    run(45000);
+    end(orders, &half, ROLLBACK, "true");
+    end(payments, &half, COMMIT, "true");
+    assert_true(is_committed(&half));
 }
 
 /* --- When --------------------------------------------------------------------------------- */
@@ -758,6 +794,9 @@ int main(void)
         TEST(a_late_rollback_does_not_confirm_the_senders_premature_one),
         TEST(a_new_leader_allows_for_the_checks_before_a_recheck),
         TEST(a_new_leader_allows_for_the_checks_before_several_rechecks),
+        TEST(a_new_leader_allows_for_more_checks_than_the_row_counts),
+        TEST(a_resend_causes_no_burst_of_checks),
+        TEST(a_late_rollback_does_not_make_the_senders_premature_one_late),
         TEST(a_slow_local_transaction_is_not_asked_about),
         TEST(a_silent_sender_is_asked_one_interval_later),
         TEST(unknown_and_an_immunity_keep_their_time),
