@@ -470,13 +470,12 @@ static bool is_too_soon(const struct broker *broker, const struct transaction *t
            clock_monotonic_ms(broker->ports->clock) - broker->led_since_ms < grace_ms;
 }
 
-/* An upper bound of the attempts that rechecks and resends have reset. Below feature level 5 the
- * row does not count them, so this assumes one round of checks at the default settings. */
-static uint32_t reset_attempts_of(const struct broker *broker,
-                                  const struct transaction *transaction)
+/* An upper bound of the attempts that rechecks and resends have reset. A reset below feature level
+ * 5 was not counted, so this assumes one round of checks at the default settings for it. */
+static uint32_t reset_attempts_of(const struct transaction *transaction)
 {
-    bool is_uncounted = machine_feature_level(broker->machine) < FEATURE_LEVEL_5 &&
-                        transaction->decided_ms != 0 && transaction->last_check_ms != 0;
+    bool is_uncounted = transaction->notes.reset_attempts == 0 && transaction->decided_ms != 0 &&
+                        transaction->last_check_ms != 0;
     return (is_uncounted ? 2U : transaction->notes.reset_attempts) * RESET_ATTEMPTS_UNIT;
 }
 
@@ -486,7 +485,7 @@ struct sent_check respondents_describe_check(const struct broker *broker,
 {
     const struct inquiry inquiry = inquiry_of(broker, transaction, topic_of(transaction));
     // Each attempt leaves at most one check-back open, and the last one may not have been logged.
-    uint32_t open_max = reset_attempts_of(broker, transaction) + transaction->attempts + 1;
+    uint32_t open_max = reset_attempts_of(transaction) + transaction->attempts + 1;
     return (struct sent_check){.position = transaction->position,
                                .channel_id = asked->id,
                                .is_trusted = rank_of_channel(&inquiry, asked) == RANK_SAME_TOPIC,
