@@ -60,7 +60,9 @@ final class Readers {
         if (mode.equals("pop") && message.getProperty("POP_CK") == null) {
             journal.note("wrong", reader, "pulled instead of popping", body);
         }
-        boolean retry = message.getReconsumeTimes() > 0;
+        // A client that sends a retry itself, and needs two attempts for that, drops the count.
+        boolean retry =
+            message.getReconsumeTimes() > 0 || message.getProperty("RETRY_TOPIC") != null;
         boolean done = retry || mode.equals("steady") || mode.equals("history")
             || body.number() % FAILS_EVERY != 0;
         // A retry's offset may be one of the retry topic.
