@@ -225,7 +225,7 @@ class Deletions(TwoSites):
         first.cli("topic", "purge", "Purged", "--all")
         self.second.start(1)
         self.second.wait_ready()
-        self.wait_row(A, "the alarm", lambda row: "no longer continues" in str(row["problems"]))
+        self.wait_row(A, "the alarm", lambda row: "lost entries" in str(row["problems"]))
         self.manual.run("cutover --yes", (1,))
         self.assert_kept()
         self.assertEqual(served(self.second, "Purged"), [b"unread"])
