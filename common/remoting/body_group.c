@@ -85,13 +85,11 @@ static void put_retry_policy(struct json_writer *writer, const struct retry_poli
     json_end(writer, '}');
 }
 
-/* `name` is used where the object has none. */
+/* `name` is the key in a table, or zeroed. Keys are unique, while groupName could repeat. */
 static struct group_config get_group(const json_t *json, struct slice name, struct body *body)
 {
-    struct group_config config = group_config_default(json_get_text(json, "groupName"));
-    if (config.name.size == 0) {
-        config.name = name;
-    }
+    struct group_config config =
+        group_config_default(name.data != NULL ? name : json_get_text(json, "groupName"));
     config.consume_enable = json_get_bool(json, "consumeEnable", config.consume_enable);
     config.consume_from_min_enable =
         json_get_bool(json, "consumeFromMinEnable", config.consume_from_min_enable);

@@ -138,8 +138,8 @@ enum status cluster_info_decode(struct slice text, struct body *body, struct clu
     out->brokers = arena_array(&body->arena, json_object_size(table) + 1, sizeof *out->brokers);
     json_object_foreach(table, name, broker)
     {
-        if (get_broker(broker, body, &out->brokers[out->broker_count])) {
-            out->broker_count++;
+        if (name[0] != '\0' && get_broker(broker, body, &out->brokers[out->broker_count])) {
+            out->brokers[out->broker_count++].name = slice_text(name); // Only keys are unique.
         }
     }
     return STATUS_OK;

@@ -38,9 +38,7 @@ enum status topic_table_get(json_t *json, struct body *body, struct topic_table 
     {
         struct topic_config *topic = &topics[out->count++];
         *topic = topic_config_get(value, body);
-        if (topic->name.size == 0) {
-            topic->name = slice_text(key);
-        }
+        topic->name = slice_text(key); // Keys are unique, while topicName could repeat.
     }
     return STATUS_OK;
 }
