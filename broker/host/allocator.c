@@ -13,7 +13,7 @@
 /* Limits malloc arenas to the number of loops that can run at once, plus one, which is no slower.
  * Memory that one thread allocates and another frees stays in the first one's arena. With glibc's
  * default of an arena per thread, a busy node grows to several times what it uses
- * (docs/performance.md). */
+ * (docs/reference/performance.md). */
 static void limit_arenas(size_t groups)
 {
     size_t cores = uv_available_parallelism();
@@ -47,7 +47,11 @@ void allocator_tune(const struct settings *settings)
     size_t groups = node_expected_groups(settings);
     uint64_t budget = (uint64_t)config_integer(settings->config, "memoryBudget");
     limit_arenas(groups);
-    keep_for_checkpoints(memory_budget_share(budget, settings->memory_size, groups).checkpoint);
+    // A smaller memoryBudget has no room for the free memory that each arena would keep.
+    enum { ROOMY_BUDGET = 512 * 1024 * 1024 };
+    if (budget == 0 || budget >= ROOMY_BUDGET) {
+        keep_for_checkpoints(memory_budget_share(budget, settings->memory_size, groups).checkpoint);
+    }
 }
 
 /* Returns free pages inside the malloc arenas to the kernel; glibc by itself returns only an
