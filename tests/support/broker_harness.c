@@ -675,10 +675,15 @@ void harness_message(struct slice body, struct message *message)
 
 void harness_raise_level(struct harness *harness)
 {
+    harness_raise_level_to(harness, FEATURE_LEVEL_SUPPORTED);
+}
+
+void harness_raise_level_to(struct harness *harness, uint32_t level)
+{
     struct proposer *proposer = &harness_leader(harness)->broker.proposer;
     struct buf *entry = NULL;
     assert_int_equal(proposer_begin(proposer, 32, &entry), STATUS_OK);
-    entry_put_feature_level(entry, FEATURE_LEVEL_SUPPORTED);
+    entry_put_feature_level(entry, level);
     proposer_add(proposer, &(struct waiter){0});
     harness_commit(harness);
 }

@@ -154,5 +154,6 @@ void harness_message(struct slice body, struct message *message);
 
 /* Bring every replica to the highest feature level; a new harness is at level 1. */
 void harness_raise_level(struct harness *harness);
+void harness_raise_level_to(struct harness *harness, uint32_t level);
 
 #endif

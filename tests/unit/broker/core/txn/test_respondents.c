@@ -4,6 +4,8 @@
 #include "tests/support/halves.h"
 
 #include "broker/core/txn/txn_service.h"
+#include "broker/machine/state/feature.h"
+#include "broker/machine/transactions/contradictions.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -643,6 +645,15 @@ static void a_new_leader_allows_for_more_checks_than_the_row_counts(void **state
     roll_back_late_after_rechecks(6);
 }
 
+static void a_new_leader_allows_for_a_recheck_below_feature_level_5(void **state)
+{
+    (void)state;
+    harness_free(harness);
+    harness = harness_new(3);
+    harness_raise_level_to(harness, FEATURE_LEVEL_4);
+    roll_back_late_after_rechecks(1);
+}
+
 static void a_resend_causes_no_burst_of_checks(void **state)
 {
     (void)state;
@@ -670,6 +681,49 @@ static void a_late_rollback_does_not_make_the_senders_premature_one_late(void **
     end(orders, &half, ROLLBACK, "true");
     end(payments, &half, COMMIT, "true");
     assert_true(is_committed(&half));
+}
+
+/* The checker needs 10 s for a response. It begins to say "rollback" within the grace, and goes on
+ * until the local transaction ends at the age of `ends_s`. */
+static struct half deny_slowly_until(unsigned ends_s, const char *outcome)
+{
+    start_sender_of("O", NULL);
+    const struct half half = orphan();
+    run(7000);
+    change_leader();
+    const struct producer *payments = start_sender_of("T", NULL);
+    run(30000);
+    unsigned responses = 0;
+    for (unsigned age_s = 47; age_s < 360; age_s += 10) {
+        run(10000);
+        if (responses < payments->checks) {
+            responses++;
+            end(payments, &half, age_s < ends_s ? ROLLBACK : outcome, "true");
+        }
+    }
+    return half;
+}
+
+static void repeated_checks_lose_no_commit_within_the_grace(void **state)
+{
+    (void)state;
+    const struct half half = deny_slowly_until(66, COMMIT);
+    assert_true(is_committed(&half));
+}
+
+static void a_commit_beyond_the_grace_is_delivered_or_listed(void **state)
+{
+    (void)state;
+    const struct half half = deny_slowly_until(100, COMMIT);
+    assert_int_equal(machine_contradiction_counts(harness_leader(harness)->machine).open,
+                     is_committed(&half) ? 0 : 1);
+}
+
+static void repeated_checks_that_outlast_the_grace_still_roll_back(void **state)
+{
+    (void)state;
+    const struct half half = deny_slowly_until(100, ROLLBACK);
+    assert_int_equal(find(&half)->state, TRANSACTION_ROLLED_BACK);
 }
 
 /* --- When --------------------------------------------------------------------------------- */
@@ -795,8 +849,12 @@ int main(void)
         TEST(a_new_leader_allows_for_the_checks_before_a_recheck),
         TEST(a_new_leader_allows_for_the_checks_before_several_rechecks),
         TEST(a_new_leader_allows_for_more_checks_than_the_row_counts),
+        TEST(a_new_leader_allows_for_a_recheck_below_feature_level_5),
         TEST(a_resend_causes_no_burst_of_checks),
         TEST(a_late_rollback_does_not_make_the_senders_premature_one_late),
+        TEST(repeated_checks_lose_no_commit_within_the_grace),
+        TEST(a_commit_beyond_the_grace_is_delivered_or_listed),
+        TEST(repeated_checks_that_outlast_the_grace_still_roll_back),
         TEST(a_slow_local_transaction_is_not_asked_about),
         TEST(a_silent_sender_is_asked_one_interval_later),
         TEST(unknown_and_an_immunity_keep_their_time),
