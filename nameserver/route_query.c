@@ -73,6 +73,14 @@ static void name_acting_master(const struct route_table *table, const struct bro
     data->addresses[0] = (struct broker_address){0, text};
 }
 
+static void name_floating_address(const struct broker *broker, struct broker_data *data)
+{
+    struct slice floating = route_floating(broker);
+    if (floating.size > 0 && data->addresses[0].id == 0) {
+        data->addresses[0].address = floating;
+    }
+}
+
 static bool is_served(const struct topic *topic)
 {
     LIST_FOREACH(at, &topic->entries)
@@ -124,6 +132,9 @@ static void encode_route(const struct route_table *table, const struct topic *to
                 broker_data_of(entry->broker, topic->view, LIST_REGISTERED, &arena);
             name_acting_master(table, entry->broker, topic->view,
                                &route.brokers[route.broker_count - 1]);
+            if (topic->view == VIEW_STABLE) {
+                name_floating_address(entry->broker, &route.brokers[route.broker_count - 1]);
+            }
             route.queues[route.queue_count++] = entry->queues;
         }
     }

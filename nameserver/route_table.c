@@ -152,6 +152,7 @@ enum status route_table_register(struct route_table *table, const struct registr
     address->expires_ms = now_ms + address->lease_ms;
     set_alias(table, &address->stable, registration->stable_address);
     set_alias(table, &address->external, registration->external_address);
+    route_floating_register(table, address, registration->floating_address);
     address->owner = registration->owner;
     address->lineage = registration->lineage;
     address->version = registration->topics.version;
@@ -226,6 +227,7 @@ static enum status check(const struct route_table *table, const struct registrat
     if (!text_valid(registration->cluster) || !text_valid(registration->broker) ||
         !text_valid(registration->address) || registration->id < 0 ||
         (registration->stable_address.size > 0 && !text_valid(registration->stable_address)) ||
+        (registration->floating_address.size > 0 && !text_valid(registration->floating_address)) ||
         (registration->external_address.size > 0 && !text_valid(registration->external_address))) {
         return STATUS_INVALID_ARGUMENT;
     }
@@ -386,6 +388,7 @@ static void lose_address(struct route_table *table, struct address *address)
 
 static void drop_address(struct route_table *table, struct address *address)
 {
+    route_floating_drop(address);
     map_remove(&table->addresses, &address->node);
     list_remove(&address->in_broker);
     address->broker->address_count--;
@@ -565,6 +568,7 @@ void route_table_expire(struct route_table *table, uint64_t now_ms)
     MAP_FOREACH(node, &table->brokers)
     {
         struct broker *broker = CONTAINER_OF(node, struct broker, node);
+        route_floating_expire(table, broker, now_ms);
         table->led_ms = has_master(broker) ? now_ms : table->led_ms;
         if (has_master(broker) || now_ms - broker->accepted_ms < BROKER_MEMORY_MS) {
             continue;

@@ -23,7 +23,8 @@ enum {
     LEASE_DEFAULT_MS = 120 * 1000,
     LEASE_MAX_MS = 3600 * 1000,
     BROKER_MEMORY_MS = 600 * 1000,
-    LEADERLESS_MS = 5000, /* Longer than an election. */
+    LEADERLESS_MS = 5000,    /* Longer than an election. */
+    FLOATING_MOVE_MS = 3000, /* Longer than keepalived takes to move an address. */
 };
 
 struct route_table;
@@ -31,7 +32,7 @@ struct route_table;
 /* Which addresses a response shows. A broker that registered no such address shows its own. */
 enum route_view {
     VIEW_DIRECT,
-    VIEW_STABLE,   /* The stable address for id 0. */
+    VIEW_STABLE,   /* The stable or floating address for id 0. */
     VIEW_EXTERNAL, /* External addresses; one that replicas share appears once, as id 0. */
 };
 
@@ -48,6 +49,7 @@ struct registration {
     struct slice ha_address;
     struct slice stable_address;   /* Optional. */
     struct slice external_address; /* Optional. */
+    struct slice floating_address; /* Optional. */
     uint64_t lease_ms;             /* 0: LEASE_DEFAULT_MS */
     uint64_t owner;                /* The connection it came on, see route_table_disconnect(). */
     bool drop_absent; /* Topics of this broker that are not in `topics` go (id 0 only). */

@@ -20,6 +20,14 @@ struct route_table {
     bool contact_doubted; /* and whether one that was has come since. */
 };
 
+/* A floating address whose holder has vanished. Routes keep it while keepalived moves it, or else a
+ * client that polls just then would be without it until its next poll. */
+struct moving {
+    struct name address; /* Empty: there is none. */
+    struct name from;    /* The former holder's own address. */
+    uint64_t until_ms;   /* 0 until the next route_table_expire(). */
+};
+
 struct broker {
     struct map_node node;
     struct name name;
@@ -38,6 +46,7 @@ struct broker {
     /* Owned, and in no list: its master whose lease lapsed, or else such a follower. NULL once a
      * master has registered again. */
     struct address *lapsed;
+    struct moving moving;
 };
 
 struct address {
@@ -48,6 +57,7 @@ struct address {
     struct name ha_address;
     struct name stable;
     struct name external;
+    struct name floating;
     int64_t id;
     int64_t lineage;
     struct data_version version;
@@ -86,5 +96,13 @@ static inline bool route_address_forwards(const struct address *address)
 struct broker *route_find_broker(const struct route_table *table, struct slice name);
 struct address *route_find_address(const struct route_table *table, struct slice address);
 struct topic *route_find_topic(const struct route_table *table, struct slice name);
+
+/* `text` is the floating address at which a replica serves now; empty if there is none. */
+void route_floating_register(struct route_table *table, struct address *holder, struct slice text);
+/* Call before any replica leaves the table. */
+void route_floating_drop(const struct address *holder);
+void route_floating_expire(struct route_table *table, struct broker *broker, uint64_t now_ms);
+/* The address to show in the master's place; empty if there is none. Borrowed. */
+struct slice route_floating(const struct broker *broker);
 
 #endif

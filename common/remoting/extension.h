@@ -47,6 +47,8 @@ enum { LIST_DELAYED_MAX = 1000 };
 /* Optional in REGISTER_BROKER: the settings stableAddress and externalAddress. */
 #define FIELD_STABLE_ADDRESS "raftmqStableAddr"
 #define FIELD_EXTERNAL_ADDRESS "raftmqExternalAddr"
+/* Optional in REGISTER_BROKER: a floating address at which this replica serves right now. */
+#define FIELD_FLOATING_ADDRESS "raftmqFloatingAddr"
 /* In the response to REGISTER_BROKER: the next one on this connection may list only changes. */
 #define FIELD_TAKES_CHANGES "raftmqTakesChanges"
 /* In such a REGISTER_BROKER: the counter of the DataVersion that it changes, and "true" if topics

@@ -665,9 +665,63 @@ static void a_follower_that_is_cut_off_is_the_last_to_stand_in(void **state)
     route_table_free(table);
 }
 
+static void offer(struct route_table *table, const char *address, int64_t id, int64_t term,
+                  const char *floating)
+{
+    struct registration registration = of("a", address, id, term);
+    registration.ha_address = registration.address;
+    registration.floating_address = S(floating);
+    assert_int_equal(route_table_register(table, &registration, 0), STATUS_OK);
+}
+
+static bool sends_to(struct route_table *table, enum route_view view, const char *address)
+{
+    char master[64];
+    struct slice route;
+    snprintf(master, sizeof master, "\"0\":\"%s\"", address);
+    return route_table_route(table, view, S("T"), (struct slice){0}, &route) &&
+           contains(route, master);
+}
+
+static void routes_name_a_floating_address_while_a_replica_offers_it(void **state)
+{
+    (void)state;
+    struct route_table *table = route_table_new();
+    offer(table, "n1:1", 0, 1, "");
+    offer(table, "n2:1", 2, 1, "x:1");
+    assert_true(sends_to(table, VIEW_STABLE, "x:1") && sends_to(table, VIEW_EXTERNAL, "n1:1"));
+    offer(table, "n1:1", 0, 1, "y:1");
+    assert_true(sends_to(table, VIEW_STABLE, "y:1"));
+    offer(table, "n1:1", 0, 1, "");
+    offer(table, "n3:1", 3, 1, "x:1"); // n2 has fallen silent.
+    offer(table, "n3:1", 3, 1, "");
+    assert_true(sends_to(table, VIEW_STABLE, "n1:1"));
+    route_table_free(table);
+}
+
+static void a_floating_address_briefly_outlasts_a_holder_that_vanished(void **state)
+{
+    (void)state;
+    struct route_table *table = route_table_new();
+    offer(table, "n1:1", 0, 1, "x:1");
+    offer(table, "n2:1", 0, 2, "");
+    route_table_expire(table, 1);
+    route_table_expire(table, FLOATING_MOVE_MS);
+    assert_true(sends_to(table, VIEW_STABLE, "x:1"));
+    route_table_expire(table, FLOATING_MOVE_MS + 1);
+    assert_true(sends_to(table, VIEW_STABLE, "n2:1"));
+    offer(table, "n2:1", 0, 2, "x:1");
+    offer(table, "n3:1", 0, 3, "");
+    offer(table, "n2:1", 2, 3, ""); // It was drained.
+    assert_true(sends_to(table, VIEW_STABLE, "n3:1"));
+    route_table_free(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(routes_name_a_floating_address_while_a_replica_offers_it),
+        cmocka_unit_test(a_floating_address_briefly_outlasts_a_holder_that_vanished),
         cmocka_unit_test(a_route_lists_brokers_by_name_and_addresses_by_id),
         cmocka_unit_test(changes_are_merged_only_into_the_version_that_they_continue),
         cmocka_unit_test(a_route_that_was_deleted_by_hand_returns_with_all_topics),
