@@ -3,6 +3,7 @@
 #include "broker/core/config/memory_budget.h"
 #include "broker/core/config/settings_addresses.h"
 #include "broker/core/config/settings_archive.h"
+#include "broker/core/config/settings_floating.h"
 #include "broker/core/config/settings_nameservers.h"
 #include "broker/core/config/settings_record.h"
 #include "broker/core/config/settings_rocketmq.h"
@@ -162,6 +163,9 @@ enum status settings_read(struct settings *settings, const struct settings_sourc
     }
     if (status == STATUS_OK) {
         status = settings_parse_groups(settings);
+    }
+    if (status == STATUS_OK) {
+        status = settings_parse_floating(settings);
     }
     if (status == STATUS_OK) {
         status = settings_parse_record(settings, log);

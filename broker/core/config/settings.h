@@ -14,6 +14,7 @@
 #include "common/base/limits.h"
 #include "common/base/log.h"
 #include "common/base/name.h"
+#include "common/remoting/cluster/floating_list.h"
 #include "common/remoting/cluster/topology.h"
 #include "common/remoting/message.h"
 
@@ -114,6 +115,7 @@ struct settings {
     int32_t port_step;
     int32_t metadata_offset; /* Of the metadata group's ports; 0: the cluster has no record. */
     char rack[RACK_SIZE];
+    struct floating_list floating;
 
 #define SETTING_ONCE
 #define SETTING_RELOADS _Atomic

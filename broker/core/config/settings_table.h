@@ -48,6 +48,12 @@
     KEY("stableAddress", CONFIG_TEXT, "", 0, 0,                                                    \
         "HOST[:PORT] of a load balancer in front of all nodes. Routes show it in place of the "    \
         "leader.")                                                                                 \
+    KEY("floatingAddresses", CONFIG_TEXT, "", 0, 0,                                                \
+        "IPv4 addresses that keepalived moves between the hosts: one ADDRESS for all broker "      \
+        "groups, or GROUP@ADDRESS for each, separated by semicolons.")                             \
+    FIXED(uint64_t, floating_move_delay_ms, "floatingMoveDelayMs", CONFIG_MS, "35000", 0, HOUR_MS, \
+        "How long routes leave out a floating address before a planned move. Set it above the "    \
+        "clients' route polling interval.")                                                        \
     LIVE(PERMISSION, 3, ONCE, int32_t, permission, "brokerPermission", CONFIG_INTEGER, "6", 0, 7,  \
         "What clients may do on this node: 6 send and consume, 4 only consume, 2 only send.")      \
     LIVE_KEY(ROUTE_PERMISSION, 3, ONCE, "routePermission", CONFIG_INTEGER, "6", 0, 7,              \
