@@ -59,5 +59,6 @@ add_custom_target(programs DEPENDS raftmq-broker raftmq-nameserver raftmq bank-p
 
 # cmake --install: programs, sample configurations and units; client/ installs header and library.
 include(GNUInstallDirs)
-install(TARGETS raftmq-broker raftmq-nameserver raftmq RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(TARGETS raftmq-broker raftmq-nameserver raftmq raftmq-keepalived-check
+        RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(DIRECTORY deploy/config deploy/systemd DESTINATION ${CMAKE_INSTALL_DATADIR}/raftmq)

@@ -26,6 +26,8 @@ if(TARGET raftmq_glue)
   add_subdirectory(features/backup/tools)
   raftmq_program(raftmq-broker SOURCES main.c
                  LINK raftmq_console raftmq_tools raftmq_grpc raftmq_mirror raftmq_host)
+  raftmq_program(raftmq-keepalived-check SOURCES keepalived_check.c)
+  add_dependencies(raftmq-broker raftmq-keepalived-check)
   if(RAFTMQ_LTO)
     target_link_options(raftmq-broker PRIVATE -flto -flto=auto) # Only the first undoes -fno-lto.
   endif()

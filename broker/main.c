@@ -1,8 +1,11 @@
 /* raftmq-broker: options, settings, signals. */
 #include "broker/features/backup/backup.h"
 #include "broker/features/mirror/mirror.h"
+#include "broker/features/record/record.h"
 #include "broker/grpc/service.h"
 #include "broker/host/allocator.h"
+#include "broker/host/floating/address_watcher.h"
+#include "broker/host/floating/keepalived_file.h"
 #include "broker/host/node.h"
 #include "broker/host/node_view.h"
 #include "broker/http/service.h"
@@ -37,6 +40,9 @@ static const char usage[] =
     "      --check-config    validate the configuration and exit\n"
     "      --print-config    print the effective configuration and exit\n"
     "      --settings        list all settings with their defaults and exit\n"
+    "      --write-keepalived[=FILE]\n"
+    "                        configure keepalived for floatingAddresses on this host, and exit\n"
+    "                        (default: " KEEPALIVED_FILE ")\n"
     "  -h, --help            show this help\n"
     "  -V, --version         show the version\n"
     "\n"
@@ -47,11 +53,12 @@ static const char usage[] =
     "Exit status: 0 stopped, 1 failed to start, 2 usage error, 70 fatal error (a disk, log or\n"
     "store failed, or an address could not be bound during the first start).\n";
 
-enum action { ACTION_RUN, ACTION_CHECK, ACTION_PRINT };
+enum action { ACTION_RUN, ACTION_CHECK, ACTION_PRINT, ACTION_KEEPALIVED };
 
 struct options {
     enum action action;
     const char *config;
+    const char *keepalived_file;
     const char *dev_faults; /* SEED:PERCENT */
     const char *overrides[OVERRIDES_MAX];
     size_t override_count;
@@ -70,7 +77,7 @@ static int print_settings(void)
 /* -1: go on; otherwise the exit status. */
 static int parse(int argc, char **argv, struct options *options)
 {
-    enum { OPTION_SETTINGS = 256, OPTION_CHECK, OPTION_PRINT, OPTION_FAULTS };
+    enum { OPTION_SETTINGS = 256, OPTION_CHECK, OPTION_PRINT, OPTION_FAULTS, OPTION_KEEPALIVED };
     static const struct option longs[] = {
         {"config", required_argument, NULL, 'c'},
         {"namesrv", required_argument, NULL, 'n'},
@@ -79,6 +86,7 @@ static int parse(int argc, char **argv, struct options *options)
         {"check-config", no_argument, NULL, OPTION_CHECK},
         {"print-config", no_argument, NULL, OPTION_PRINT},
         {"dev-faults", required_argument, NULL, OPTION_FAULTS},
+        {"write-keepalived", optional_argument, NULL, OPTION_KEEPALIVED},
         {"help", no_argument, NULL, 'h'},
         {"version", no_argument, NULL, 'V'},
         {NULL, 0, NULL, 0},
@@ -105,6 +113,10 @@ static int parse(int argc, char **argv, struct options *options)
             break;
         case OPTION_PRINT:
             options->action = ACTION_PRINT;
+            break;
+        case OPTION_KEEPALIVED:
+            options->action = ACTION_KEEPALIVED;
+            options->keepalived_file = optarg != NULL ? optarg : KEEPALIVED_FILE;
             break;
         case OPTION_FAULTS:
             options->dev_faults = optarg;
@@ -235,6 +247,21 @@ static int report(const struct settings *settings, enum action action)
     return written ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+static int write_keepalived(const struct settings *settings, const char *path)
+{
+    struct topology *topology = topology_file_load(settings, NULL);
+    struct buf error = {0};
+    bool written = keepalived_file_write(settings, topology, path, &error);
+    if (written) {
+        printf("Wrote %s\n", path);
+    } else {
+        fprintf(stderr, "raftmq-broker: %s\n", buf_text(&error));
+    }
+    buf_close(&error);
+    free(topology);
+    return written ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 /* Certificates are only validated here: each group reads changed files for its next handshake. */
 static void reload(const struct options *options, struct settings *settings, struct node *node,
                    struct log *log)
@@ -270,6 +297,7 @@ static int serve(const struct options *options, struct settings *settings, struc
     struct http_service *http;
     struct grpc_service *grpc;
     struct mirror_thread *mirror = NULL;
+    struct address_watcher *watcher;
     struct node_view *view = NULL;
     int signal_number;
     // HTTP starts first and stops last, so that probes get a response during a long recovery.
@@ -280,7 +308,9 @@ static int serve(const struct options *options, struct settings *settings, struc
     }
     if (grpc_service_start(settings, board, http_service_gateway_stats(http), &grpc) != STATUS_OK ||
         mirror_thread_start(settings, board, http_service_mirror_stats(http), &mirror) !=
-            STATUS_OK) {
+            STATUS_OK ||
+        address_watcher_start(settings, board, &watcher) != STATUS_OK) {
+        mirror_thread_stop(mirror);
         grpc_service_stop(grpc);
         node_stop(node);
         http_service_stop(http);
@@ -297,6 +327,7 @@ static int serve(const struct options *options, struct settings *settings, struc
     }
     notify_supervisor(log, "STOPPING=1");
     log_info(log, "stopping", "signal=%d", signal_number);
+    address_watcher_stop(watcher);
     mirror_thread_stop(mirror);
     grpc_service_stop(grpc);
     node_stop(node);
@@ -327,7 +358,9 @@ int main(int argc, char **argv)
         return EXIT_FAILURE;
     }
     if (options.action != ACTION_RUN) {
-        status = node_check_archive(&settings, &log) == STATUS_OK
+        status = options.action == ACTION_KEEPALIVED
+                     ? write_keepalived(&settings, options.keepalived_file)
+                 : node_check_archive(&settings, &log) == STATUS_OK
                      ? report(&settings, options.action)
                      : EXIT_FAILURE;
         settings_close(&settings);
@@ -346,7 +379,8 @@ int main(int argc, char **argv)
     signal(SIGPIPE, SIG_IGN);
 
     resolve_store_host(&settings);
-    struct node_board *board = node_board_new(&settings, http_service_enabled(&settings));
+    struct node_board *board =
+        node_board_new(&settings, http_service_enabled(&settings) || settings.floating.count > 0);
     status = serve(&options, &settings, board, &signals, &log);
     node_board_free(board);
     settings_close(&settings);

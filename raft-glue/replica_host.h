@@ -268,6 +268,8 @@ struct replica_view {
     bool superseded;        /* A member has shown that the group went on without this data. */
     bool outdated;          /* A replica of a later epoch has opened a link to this one. */
     enum replica_room log_room;
+    /* See replica_election_timeout_ms(). */
+    uint32_t election_timeout_ms;
     uint64_t scrub_passes; /* Of the log, since start. */
     uint64_t scrub_index;  /* The next entry that it verifies; 0 between passes. */
     uint64_t scrubbed_bytes;

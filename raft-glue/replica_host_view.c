@@ -106,6 +106,7 @@ void replica_host_glance(const struct replica_host *host, struct replica_view *v
         .superseded = host->superseded,
         .outdated = host->outdated,
         .log_room = room_of(segments),
+        .election_timeout_ms = replica_election_timeout_ms(host->replica),
         .scrub_passes = host->disk.scrub.passes,
         .scrub_index = host->disk.scrub.next_index,
         .scrubbed_bytes = host->disk.scrub.bytes,

@@ -99,6 +99,37 @@ void gateway_drain(struct gateway *gateway)
     }
 }
 
+static bool has_unary_call(const struct connection *connection)
+{
+    LIST_FOREACH(at, &connection->calls)
+    {
+        const struct call *call = CONTAINER_OF(at, struct call, in_connection);
+        if (call->method != NULL && call->method->kind == METHOD_UNARY) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool gateway_dismiss(struct gateway *gateway, floating_set addresses)
+{
+    bool busy = false;
+    LIST_FOREACH(at, &gateway->connections)
+    {
+        struct connection *connection = CONTAINER_OF(at, struct connection, in_gateway);
+        if ((connection->dialed & addresses) == 0) {
+            continue;
+        }
+        if (!connection->leaving) {
+            connection->leaving = true;
+            http2_dismiss(connection);
+            calls_wake_long_polls(connection);
+        }
+        busy = busy || has_unary_call(connection);
+    }
+    return busy;
+}
+
 void gateway_disconnect(struct gateway *gateway)
 {
     gateway->state = GATEWAY_CLOSING;

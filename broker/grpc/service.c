@@ -14,6 +14,7 @@
 #include "common/net/conn_share.h"
 #include "common/net/listener.h"
 #include "common/net/loop_clock.h"
+#include "common/net/moving_address.h"
 #include "common/net/remote.h"
 #include "common/net/tls.h"
 #include "common/remoting/response_status.h"
@@ -30,6 +31,7 @@ enum {
     UNHEARD_TIMEOUT_MS = 30000,
     ANONYMOUS_TIMEOUT_MS = 30000,
     REJECTION_LOG_PERIOD_MS = 10000,
+    FLOATING_PERIOD_MS = 40,
 };
 
 struct grpc_service {
@@ -53,6 +55,9 @@ struct grpc_service {
     size_t connection_count;
     size_t remote_count;
     uint64_t rejection_log_ms;
+    uint64_t floating_due_ms;
+    floating_set floating_held;
+    bool listener_paused;
 };
 
 /* The remoting connection behind a link (links/link.h). */
@@ -195,7 +200,17 @@ static void port_run_job(void *context, struct job *job)
 
 static void on_bytes(struct conn *conn, struct slice bytes)
 {
-    http2_receive(conn_context(conn), bytes);
+    struct connection *connection = conn_context(conn);
+    struct node_board *board =
+        CONTAINER_OF(connection->gateway, struct grpc_service, gateway)->board;
+    if (connection->dialed != 0 &&
+        !floating_surely_held(&node_board_signals(board)->floating, connection->dialed,
+                              clock_monotonic_ms(clock_system())) &&
+        conn_address_has_left(conn)) {
+        conn_reset(conn, STATUS_CONNECTION_LOST);
+        return;
+    }
+    http2_receive(connection, bytes);
 }
 
 static void on_close(struct conn *conn, enum status why)
@@ -231,7 +246,13 @@ static void on_pending(struct listener *listener)
     }
     if (service->connection_count < settings->connections_max && descriptor_take_client()) {
         service->connection_count++;
-        conn_set_context(conn, http2_open(&service->gateway, conn, conn_peer(conn)));
+        struct connection *connection = http2_open(&service->gateway, conn, conn_peer(conn));
+        conn_set_context(conn, connection);
+        if (settings->floating.count > 0) {
+            conn_end_inherited_pause(conn);
+            connection->dialed =
+                floating_list_match(&settings->floating, conn_dialed_address(conn));
+        }
         return;
     }
     conn_close(conn, STATUS_LIMIT);
@@ -247,6 +268,34 @@ static void on_wakeup(uv_timer_t *timer)
     (void)timer; // The timer only wakes the loop up; on_turn() then does the work.
 }
 
+/* No route moves gRPC clients off a floating address. So they are told to reconnect just before it
+ * moves, and the listener ignores them until it has. */
+static void follow_floating(struct grpc_service *service)
+{
+    struct gateway *gateway = &service->gateway;
+    struct floating_signals *signals = &node_board_signals(service->board)->floating;
+    const struct floating_duties duties =
+        floating_duties(signals, gateway->settings->floating.count);
+    floating_set lost = duties.yielded | (duties.gone & service->floating_held);
+    service->floating_held = ~duties.gone;
+    service->floating_due_ms = uv_now(&service->loop) + FLOATING_PERIOD_MS;
+    if (service->listener_paused != ((duties.closing | duties.yielded) != 0)) {
+        service->listener_paused = !service->listener_paused;
+        listener_pause(&service->listener, service->listener_paused);
+    }
+    signals->gateway_busy = duties.closing != 0 && gateway_dismiss(gateway, duties.closing);
+    if (lost == 0) {
+        return;
+    }
+    LIST_FOREACH(at, &gateway->connections)
+    {
+        const struct connection *connection = CONTAINER_OF(at, struct connection, in_gateway);
+        if ((connection->dialed & lost) != 0) {
+            conn_reset(connection->transport, STATUS_SHUTTING_DOWN);
+        }
+    }
+}
+
 static void on_turn(uv_prepare_t *turn)
 {
     struct grpc_service *service = CONTAINER_OF(turn, struct grpc_service, turn);
@@ -256,7 +305,13 @@ static void on_turn(uv_prepare_t *turn)
         nodes_follow(&service->gateway, service->view->topology);
     }
     conn_gate_expire(&service->gate, ANONYMOUS_TIMEOUT_MS);
-    uv_timer_start(&service->wakeup, on_wakeup, gateway_turn(&service->gateway), 0);
+    bool floats = service->gateway.settings->floating.count > 0;
+    if (floats && uv_now(&service->loop) >= service->floating_due_ms) {
+        follow_floating(service);
+    }
+    uint64_t idle_ms = gateway_turn(&service->gateway);
+    uv_timer_start(&service->wakeup, on_wakeup,
+                   floats ? u64_min(idle_ms, FLOATING_PERIOD_MS) : idle_ms, 0);
     if (service->gateway.state == GATEWAY_CLOSING &&
         service->connection_count + service->remote_count == 0 &&
         list_empty(&service->gateway.jobs_running)) {

@@ -8,6 +8,7 @@
 #include "broker/features/backup/backup.h"
 #include "broker/features/lite/lite.h"
 #include "broker/features/tiering/tiering.h"
+#include "broker/host/rules/floating_signals.h"
 #include "raft-glue/replica_host.h"
 
 /* A snapshot of one replica's metrics. Published at every tick, and once on closing. */
@@ -52,6 +53,7 @@ struct group_sample {
     bool retention_paused;
     bool name_taken;
     bool drained;
+    bool holds_floating;
     uint64_t certificate_expiry_ms; /* Unix time; 0 if there is no certificate file. */
 };
 
@@ -69,6 +71,7 @@ struct group_feed {
     /* The sample and series that the readers took last. Guarded by the readers' own lock. */
     struct group_sample *read_sample;
     struct group_series *read_series;
+    struct floating_standing standing;
     _Atomic size_t references;
 };
 

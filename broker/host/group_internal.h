@@ -6,6 +6,7 @@
 #include "broker/core/broker.h"
 #include "broker/host/clients/group_access.h"
 #include "broker/host/clients/group_clients.h"
+#include "broker/host/floating/group_floating.h"
 #include "broker/host/group.h"
 #include "broker/host/health/disk_pressure.h"
 #include "broker/host/health/group_disk.h"
@@ -102,6 +103,7 @@ struct group_host {
     struct node_caller node_caller;
     struct group_clients clients;
     struct group_access access;
+    struct group_floating floating;
 
     struct disk_space disk;
     struct disk_pressure pressure;

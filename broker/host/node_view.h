@@ -4,6 +4,7 @@
 #ifndef BROKER_HOST_NODE_VIEW_H
 #define BROKER_HOST_NODE_VIEW_H
 
+#include "broker/host/rules/floating_signals.h"
 #include "broker/host/rules/replica_plan.h"
 
 struct group_feed;
@@ -33,6 +34,7 @@ struct node_signals {
     /* The id of a restored cluster that replaces this node's and does not include it; 0 if none. */
     _Atomic uint64_t successor_id;
     _Atomic uint64_t mirror_ticks; /* Rises while this node leads a group that has a mirror. */
+    struct floating_signals floating;
 };
 
 struct node_board;

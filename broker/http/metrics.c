@@ -33,6 +33,8 @@ static const struct family {
     {"raftmq_replicas_missing", LEADER, NUMBER, AT(missing_replicas),
      "Voters that the broker group lacks of its intended number."},
     {"raftmq_leader_pinned", LEADER, FLAG, AT(pinned), "1 if an operator has pinned the leader."},
+    {"raftmq_floating_address_held", OPEN, FLAG, AT(holds_floating),
+     "1 if the host has the broker group's floating address."},
     {"raftmq_commit_duration_seconds", OPEN, HISTOGRAM, AT(commit_latency),
      "Time from proposing a log entry to applying it."},
     {"raftmq_fsync_duration_seconds", OPEN, HISTOGRAM, AT(view.sync_latency),

@@ -217,6 +217,8 @@ void replica_resign(struct replica *replica, uint64_t member);
 uint64_t replica_handover_term(const struct replica *replica);
 /* For monitoring: has a leader committed far more than is applied here? */
 bool replica_catching_up(const struct replica *replica);
+/* The election timeout in force, which grows while elections are false alarms. */
+uint32_t replica_election_timeout_ms(const struct replica *replica);
 
 /* May the log have lost acknowledged entries at its end? */
 bool replica_cautious(const struct replica *replica);

@@ -41,3 +41,8 @@ void replica_backoff_settle(struct replica *replica)
         raft_set_election_timeout(&replica->raft, timeout_ms);
     }
 }
+
+uint32_t replica_election_timeout_ms(const struct replica *replica)
+{
+    return replica->raft.election_timeout;
+}

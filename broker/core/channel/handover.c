@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/request.h"
 #include "broker/core/channel/request_table.h"
+#include "broker/core/channel/wait_list.h"
 #include "broker/core/config/settings_addresses.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -87,14 +88,19 @@ bool handover_on_request(struct broker *broker, struct channel *channel,
                          const struct command *command)
 {
     struct handover *handover = &channel->handover;
-    if (broker->drained_ms == 0 || !is_client(channel) || handover->state == HANDOVER_ENDED ||
-        command_is_oneway(command)) {
+    bool rejects = handover->state == HANDOVER_DISMISSED && is_poll(command->code);
+    if ((broker->drained_ms == 0 && !rejects) || !is_client(channel) ||
+        handover->state == HANDOVER_ENDED || command_is_oneway(command)) {
         return false;
     }
     const struct reply_to to = {.channel_id = channel->id,
                                 .code = command->code,
                                 .opaque = command->opaque,
                                 .serialize_type = (uint8_t)command->serialize_type};
+    if (rejects) {
+        broker_reply_status(broker, &to, STATUS_SHUTTING_DOWN, NULL);
+        return true;
+    }
     bool moves = others_serve(broker) && handover->state == HANDOVER_STAYING &&
                  (is_send(command->code) || request_has_trait(command->code, REQ_FOLLOWS_ROUTE));
     if (moves && !handover->told && knows_go_away(command) && may_tell(broker, handover)) {
@@ -170,6 +176,12 @@ static void end_hold(struct broker *broker, struct channel *channel)
         broker_reply_status(broker, &open[i], STATUS_SHUTTING_DOWN, NULL);
     }
     broker->channels.transport->close(channel->transport);
+}
+
+void handover_dismiss(struct channel *channel)
+{
+    channel->handover.state = HANDOVER_DISMISSED;
+    wait_lists_expire_channel(channel);
 }
 
 void handover_tick(struct broker *broker)

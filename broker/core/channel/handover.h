@@ -30,8 +30,9 @@ enum {
 
 enum handover_state {
     HANDOVER_STAYING,
-    HANDOVER_HOLDING, /* The channel's responses are held back, in preparation for the close. */
-    HANDOVER_ENDED,   /* The channel was closed, or has too many open requests to track. */
+    HANDOVER_HOLDING,   /* The channel's responses are held back, in preparation for the close. */
+    HANDOVER_ENDED,     /* The channel was closed, or has too many open requests to track. */
+    HANDOVER_DISMISSED, /* See handover_dismiss(). */
 };
 
 /* The progress of moving one channel to another node. Times are monotonic milliseconds. A zeroed
@@ -46,13 +47,16 @@ struct handover {
     struct buf open;
 };
 
-/* Call this before dispatching a request. Returns true if it has responded with GO_AWAY, so that
+/* Call this before dispatching a request. Returns true if it has responded, so that
  * the request must not be dispatched. */
 bool handover_on_request(struct broker *broker, struct channel *channel,
                          const struct command *command);
 /* Call this after queuing a response. Returns true if the caller must hold it back instead of
  * flushing it. */
 bool handover_on_response(struct channel *channel, const struct reply_to *to);
+/* Prepares a channel for a reset: its long polls end, and new ones fail. The Go client would wait
+ * 30 s for any poll that is open at the reset. */
+void handover_dismiss(struct channel *channel);
 /* Closes the connections whose responses have been held back long enough. */
 void handover_tick(struct broker *broker);
 

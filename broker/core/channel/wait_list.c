@@ -41,6 +41,9 @@ uint64_t wait_deadline_ms(const struct broker *broker, const struct request *req
 bool wait_list_has_room(const struct wait_list *list, struct channel *channel)
 {
     struct broker *broker = list->broker;
+    if (channel != NULL && channel->handover.state == HANDOVER_DISMISSED) {
+        return false;
+    }
     return holder_may_take(channel == NULL ? NULL : channel_holder(&broker->channels, channel),
                            list->share, wait_list_count(list) + 1,
                            broker->settings->held_pulls_max);
@@ -105,6 +108,16 @@ struct wait_entry *wait_list_first_due(const struct wait_list *list, uint64_t no
     struct heap_node *node = heap_first(&list->due);
     return node != NULL && node->due <= now_ms ? CONTAINER_OF(node, struct wait_entry, timer)
                                                : NULL;
+}
+
+void wait_lists_expire_channel(struct channel *channel)
+{
+    LIST_FOREACH(at, &channel->waits)
+    {
+        struct wait_entry *entry = CONTAINER_OF(at, struct wait_entry, at_channel);
+        heap_remove(&entry->list->due, &entry->timer);
+        heap_put(&entry->list->due, &entry->timer, 0, entry->list->arrivals++);
+    }
 }
 
 void wait_lists_drop_channel(struct channel *channel)

@@ -79,6 +79,8 @@ void wait_list_wake(struct wait_list *list, struct wait_place *place);
  * deadline has passed at the monotonic time now_ms. Equal deadlines come in order of arrival. */
 struct wait_entry *wait_list_first_due(const struct wait_list *list, uint64_t now_ms);
 
+/* Makes a channel's requests in all lists due at once. */
+void wait_lists_expire_channel(struct channel *channel);
 /* Abandons a channel's requests in all lists. */
 void wait_lists_drop_channel(struct channel *channel);
 

@@ -27,8 +27,10 @@ struct connection {
     /* When to send the final GOAWAY after http2_dismiss(); 0 if the connection was not
      * dismissed. */
     uint64_t go_away_ms;
-    bool anonymous; /* The connection has not authenticated yet. */
-    bool failed;    /* The connection is being closed, and nghttp2 must not be run on it again. */
+    floating_set dialed; /* The floating address that the client dialed, if any. */
+    bool leaving;        /* That address is about to move, so no call may wait for messages. */
+    bool anonymous;      /* The connection has not authenticated yet. */
+    bool failed; /* The connection is being closed, and nghttp2 must not be run on it again. */
 };
 
 #endif

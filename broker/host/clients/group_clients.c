@@ -2,6 +2,7 @@
 #include "broker/core/channel/request_origin.h"
 #include "broker/host/group_internal.h"
 #include "common/base/descriptors.h"
+#include "common/net/moving_address.h"
 
 #include <stdlib.h>
 
@@ -17,6 +18,7 @@ struct client_conn {
     struct group_host *host;
     struct conn *conn;
     struct channel *channel;
+    floating_set dialed;       /* The floating address that its client dialed, if any. */
     bool reserved;             /* It counts in reserved_count. */
     size_t *application_count; /* The one of host->clients that it counts in; NULL: none. */
 };
@@ -87,6 +89,13 @@ static void on_conn_command(struct conn *conn, const struct command *command, st
 {
     struct client_conn *client = conn_context(conn);
     (void)frame;
+    if (client->dialed != 0 &&
+        !floating_surely_held(&client->host->signals->floating, client->dialed,
+                              clock_monotonic_ms(clock_system())) &&
+        conn_address_has_left(conn)) {
+        conn_reset(conn, STATUS_CONNECTION_LOST);
+        return;
+    }
     struct channel *channel = client->channel;
     uint64_t failed_logins = channel->failed_logins;
     channel->has_cluster_key =
@@ -116,6 +125,19 @@ void group_clients_tick(struct group_host *host)
         const struct principal *principal = &client->channel->principal;
         if (principal->kind == PRINCIPAL_ANONYMOUS && principal->user.size > 0) {
             conn_gate_enter(client->conn, &host->access.gate);
+        }
+    }
+}
+
+void group_clients_dismiss(struct group_host *host, floating_set closing, floating_set lost)
+{
+    LIST_FOREACH(at, &host->clients.connections)
+    {
+        struct client_conn *client = CONTAINER_OF(at, struct client_conn, link);
+        if ((client->dialed & lost) != 0) {
+            conn_reset(client->conn, STATUS_SHUTTING_DOWN);
+        } else if ((client->dialed & closing) != 0) {
+            handover_dismiss(client->channel);
         }
     }
 }
@@ -198,6 +220,9 @@ void group_on_pending(struct listener *listener)
     host->clients.count++;
     client->channel = broker_channel_open(&host->broker, conn, conn_peer(conn));
     client->conn = conn;
+    if (host->settings->floating.count > 0) {
+        client->dialed = floating_list_match(&host->settings->floating, conn_dialed_address(conn));
+    }
     list_append(&host->clients.connections, &client->link);
     if (!ordinary) {
         client->reserved = true;

@@ -7,6 +7,7 @@
 #include "common/base/list.h"
 #include "common/net/conn_share.h"
 #include "common/net/listener.h"
+#include "common/remoting/cluster/floating_list.h"
 
 struct group_host;
 
@@ -45,6 +46,9 @@ struct group_clients {
 WARN_UNUSED enum status group_clients_open(struct group_host *host);
 /* Call on each tick. */
 void group_clients_tick(struct group_host *host);
+/* Ends the long polls that came through the floating addresses in `closing`, and resets the
+ * connections to those in `lost`. */
+void group_clients_dismiss(struct group_host *host, floating_set closing, floating_set lost);
 /* Listen on the VIP port too, or log why not. */
 void group_open_vip(struct group_host *host);
 /* Stop listening and close every connection. Calls on_closed once when the last one is gone,

@@ -19,13 +19,18 @@ static void add_address(struct command *command, const char *field, struct host 
 void registration_add_identity(const struct broker *broker, struct command *command,
                                uint64_t broker_id, struct buf *texts)
 {
-    buf_reserve(texts, 3 * HOST_TEXT_SIZE + 224);
+    buf_reserve(texts, 4 * HOST_TEXT_SIZE + 224);
     command_add(command, "brokerName", name_slice(&broker->group->name));
     add_address(command, "brokerAddr", broker->self->client_host, texts);
     command_add(command, "clusterName", name_slice(&broker->settings->cluster));
     command_add_i64(command, "brokerId", (int64_t)broker_id, texts);
     add_address(command, FIELD_STABLE_ADDRESS, broker->group->stable_host, texts);
     add_address(command, FIELD_EXTERNAL_ADDRESS, broker->group->external_host, texts);
+    if (broker->floating_address != 0) {
+        const struct host floating = {.address = broker->floating_address,
+                                      .port = broker->self->client_host.port};
+        add_address(command, FIELD_FLOATING_ADDRESS, floating, texts);
+    }
     if (broker->machine != NULL && machine_lineage_id(broker->machine) != 0 &&
         mirror_standing(broker->machine).phase == MIRROR_NONE &&
         config_text(broker->settings->config, "takeOverRouteFrom")[0] == '\0') {

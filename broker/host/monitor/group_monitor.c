@@ -8,11 +8,14 @@
 #include "broker/machine/state/feature.h"
 #include "broker/machine/transactions/contradictions.h"
 #include "common/base/config.h"
+#include "common/base/min_max.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
 
 enum { SCAN_PERIOD_MS = 1000 };
+
+static const char DRAINED[] = "drained";
 
 void group_series_free(struct group_series *series)
 {
@@ -53,9 +56,17 @@ void group_monitor_init(struct group_host *host, struct group_feed *feed)
                 (size_t)config_integer(host->settings->config, "metricsSeriesMax"));
 }
 
+/* Long enough for an election with a split vote. */
+static uint64_t election_grace_ms(const struct replica_view *view)
+{
+    enum { TIMEOUTS = 5, SHORTEST_MS = 1000 };
+    return u64_max(SHORTEST_MS, TIMEOUTS * (uint64_t)view->election_timeout_ms);
+}
+
 /* Returns why the replica cannot serve clients, or NULL. A full disk alone is no reason: the
  * replica still serves consumers and forwards sends. */
-static const char *why_unready(const struct group_host *host, const struct replica_view *view)
+static const char *why_unready(const struct group_host *host, const struct replica_view *view,
+                               uint64_t now)
 {
     const struct {
         bool applies;
@@ -68,12 +79,15 @@ static const char *why_unready(const struct group_host *host, const struct repli
         {view->log_room == REPLICA_ROOM_NONE, "no space for the log"},
         {host->recovery != RECOVERY_NONE || host->rebuild.postponed, "corrupt data"},
         {apply_gate_stalls(host), "store stalls"},
+        // Load balancers keep a node whose reason begins with "no leader".
+        {view->state.leader_id == 0 && now >= host->monitor.electing_until_ms,
+         "cut off, no leader"},
         {view->state.leader_id == 0 || view->state.role == REPLICA_ELECTED, "no leader"},
         {view->state.role == REPLICA_LEADER && !replica_host_quorum_fresh(host->replica),
          "no quorum"},
         {host->fitness.lags || view->abstaining || view->behind != 0 || view->catching_up,
          "catching up"},
-        {host->membership.drained, "drained"},
+        {host->membership.drained, DRAINED},
         {group_name_holder(host) != NULL, "name taken"},
     };
     for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
@@ -126,6 +140,7 @@ static void publish_sample(struct group_host *host, uint64_t now)
         .disk_slow = host->faults.disk.slow,
         .name_taken = group_name_holder(host) != NULL,
         .drained = host->membership.drained,
+        .holds_floating = group_floating_state(host) != HOLDING_FREE,
         .certificate_expiry_ms = host->tls.expiry_ms,
         .clock_skew = broker->timekeeper.skewed,
         .log_time_ahead_ms = timekeeper_log_lead_ms(broker),
@@ -138,7 +153,12 @@ static void publish_sample(struct group_host *host, uint64_t now)
     sample->view.state = group_shown_state(host, sample->view.state);
     sample->view.repaired.frames += host->data.repaired.frames;
     sample->log_bytes = sample->view.log_end_position - sample->view.log_first_position;
-    sample->unready = why_unready(host, &sample->view);
+    uint64_t grace_ms = election_grace_ms(&sample->view);
+    if (sample->view.state.leader_id != 0) {
+        host->monitor.electing_until_ms = now + grace_ms;
+    }
+    sample->unready = why_unready(host, &sample->view, now);
+    group_floating_tick(host, sample->unready == NULL || sample->unready == DRAINED, grace_ms, now);
     struct intent_gap gap = group_intent_gap(&sample->view, broker->topology, host->group);
     sample->missing_replicas = gap.missing;
     sample->pinned = gap.pinned;
@@ -200,6 +220,7 @@ void group_monitor_describe(const struct group_host *host, const struct replica_
                             struct json_writer *json)
 {
     elections_describe(&host->membership.elections, json);
+    group_floating_describe(host, json);
     json_member_bool(json, "drained", host->membership.drained);
     json_member_int(json, "intendedLeader",
                     (int64_t)group_preferred_leader(view, host->broker.topology, host->group));

@@ -12,10 +12,12 @@ struct group_host;
 struct reply_to;
 
 struct group_monitor {
-    struct group_feed *feed; /* NULL if the HTTP service is off. */
+    struct group_feed *feed; /* NULL if the node has no HTTP service or floating address. */
     struct meters meters;
     struct latency commit_latency;
     uint64_t scan_due_ms;
+    /* Monotonic time until which the lack of a leader passes for an election. */
+    uint64_t electing_until_ms;
 };
 
 void group_monitor_init(struct group_host *host, struct group_feed *feed);
