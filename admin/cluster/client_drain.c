@@ -19,6 +19,7 @@ struct load {
      * drained node too, and may connect to it later. */
     int64_t anywhere;
     int64_t requests;
+    bool address_moves; /* The node has yet to give up a floating address. */
 };
 
 /* Counts a replica's remoting connections. gRPC clients are left out, because they move when the
@@ -30,6 +31,13 @@ static int64_t connections_to_move(const json_t *status)
     return applications != NULL
                ? json_integer_value(applications) - json_member_number(status, "grpcConnections")
                : json_member_number(status, "clientConnections") - (status != NULL);
+}
+
+/* An address that is "kept" has no other host to go to. */
+static bool address_moves(const json_t *status)
+{
+    const char *state = json_member_word(json_object_get(status, "floating"), "state");
+    return state[0] != '\0' && strcmp(state, "free") != 0 && strcmp(state, "kept") != 0;
 }
 
 static void add_load(const json_t *group, const struct client_drain *drain, struct load *load)
@@ -45,6 +53,7 @@ static void add_load(const json_t *group, const struct client_drain *drain, stru
         if (chosen && json_member_number(status, "memberId") == drain->node_id) {
             load->connections += connections_to_move(status);
             load->requests += json_integer_value(json_object_get(status, "dataRequests"));
+            load->address_moves |= address_moves(status);
         }
     }
 }
@@ -67,7 +76,7 @@ static enum cli_exit measure(struct cli *cli, const struct client_drain *drain, 
     return code;
 }
 
-enum cli_exit client_drain_wait(struct cli *cli, const struct client_drain *drain)
+static enum cli_exit await_clients(struct cli *cli, const struct client_drain *drain)
 {
     const uint64_t began = clock_monotonic_ms(clock_system());
     uint64_t active = began;
@@ -107,4 +116,31 @@ enum cli_exit client_drain_wait(struct cli *cli, const struct client_drain *drai
         usleep(POLL_US);
     }
     return CLI_OK;
+}
+
+static enum cli_exit await_addresses(struct cli *cli, const struct client_drain *drain)
+{
+    for (bool first = true;; first = false) {
+        struct load load = {0};
+        enum cli_exit code = measure(cli, drain, &load);
+        if (code != CLI_OK || !load.address_moves) {
+            return code;
+        }
+        if (clock_monotonic_ms(clock_system()) >= drain->deadline_ms) {
+            return cli_fail(cli, CLI_FAILED,
+                            "node %" PRId64 " leads nothing, but still holds a floating address; "
+                            "raise --within above floatingMoveDelayMs",
+                            drain->node_id);
+        }
+        if (first && !cli->json) {
+            fprintf(cli->err, "waiting for the node's floating addresses to move\n");
+        }
+        usleep(POLL_US);
+    }
+}
+
+enum cli_exit client_drain_wait(struct cli *cli, const struct client_drain *drain)
+{
+    enum cli_exit code = await_clients(cli, drain);
+    return code == CLI_OK ? await_addresses(cli, drain) : code;
 }

@@ -11,8 +11,8 @@ struct client_drain {
     uint64_t deadline_ms; /* The monotonic time at which the wait fails. */
 };
 
-/* Blocks until the node's clients have moved, and reports progress on cli->err. Returns CLI_FAILED
- * if the deadline comes first. */
+/* Blocks until the node's clients and floating addresses have moved, and reports progress on
+ * cli->err. Returns CLI_FAILED if the deadline comes first. */
 enum cli_exit client_drain_wait(struct cli *cli, const struct client_drain *drain);
 
 #endif

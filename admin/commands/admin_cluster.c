@@ -2,6 +2,7 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/cluster/route_health.h"
 #include "admin/findings/diagnosis.h"
+#include "admin/findings/of_floating.h"
 #include "admin/findings/survey.h"
 #include "admin/format/output.h"
 
@@ -36,6 +37,11 @@ static const struct column group_columns[] = {
     {"TERM", "term"},       {"MESSAGES", "messages"},  {"PENDING", "pending"},
     {"EXPIRED", "expired"}, {"LEVEL", "featureLevel"}, {"CAN-LOSE", "failuresTolerated"},
     {"HEALTH", "health"},
+};
+
+static const struct column floating_columns[] = {
+    {"GROUP", "group"}, {"FLOATING", "address"}, {"ID", "node"},
+    {"HOLDER", "host"}, {"STATE", "state"},
 };
 
 /* Counters of the leader, for the line of the group. */
@@ -89,17 +95,24 @@ static void print(struct cli *cli, json_t *groups)
         return;
     }
     json_t *replicas = json_array();
+    json_t *holders = json_array();
     size_t i;
     json_t *group;
     json_array_foreach(groups, i, group)
     {
         json_array_extend(replicas, json_object_get(group, "replicas"));
+        json_array_extend(holders, json_object_get(group, "floating"));
     }
     health_reword(groups, "health");
     health_reword(replicas, "health");
     output_table(cli->out, groups, group_columns, OUTPUT_COUNT(group_columns));
     fprintf(cli->out, "\n");
     output_table(cli->out, replicas, replica_columns, OUTPUT_COUNT(replica_columns));
+    if (json_array_size(holders) > 0) {
+        fprintf(cli->out, "\n");
+        output_table(cli->out, holders, floating_columns, OUTPUT_COUNT(floating_columns));
+    }
+    json_decref(holders);
     json_decref(replicas);
     json_decref(groups);
 }
@@ -159,6 +172,7 @@ static enum cli_exit show(struct cli *cli, const struct status_options *options,
     json_array_foreach(groups, i, group)
     {
         add_counters(group);
+        json_object_set_new(group, "floating", floating_holders(groups, group));
         attach_findings(group, diagnosis.findings);
         code = json_is_true(json_object_get(group, "healthy")) ? code : CLI_DEGRADED;
     }

@@ -1,6 +1,7 @@
 /* raftmq cluster init: writes the configuration files of a new cluster. */
 #include "admin/cli.h"
 #include "admin/cluster/first_placement.h"
+#include "admin/cluster/floating_setup.h"
 #include "admin/cluster/users.h"
 #include "common/base/config_syntax.h"
 #include "common/base/file.h"
@@ -31,6 +32,7 @@ struct init_options {
     const char *directory;
     const char *cluster;
     const char *data;
+    const char *floating;
     int64_t groups;   /* The number of broker groups, or 0 for one per host. */
     int64_t replicas; /* `replicas` and `nameservers` are 0 for their defaults. */
     int64_t nameservers;
@@ -48,6 +50,7 @@ struct plan {
     size_t group_count;
     struct node_set groups[TOPOLOGY_GROUPS_MAX];
     struct node_set nameservers;
+    struct buf floating; /* The value of floatingAddresses. */
     char cluster_key[SECRET_TEXT_SIZE];
     char admin_secret[SECRET_TEXT_SIZE];
 };
@@ -58,15 +61,21 @@ static void put_host(struct host host, uint32_t port, struct buf *out)
     host_format(host, out);
 }
 
-/* Writes one item of the `groups` setting. Names run from broker-a to broker-z, then from
- * broker-aa. The node ids follow unless the group is on every host. */
-static void put_group(const struct plan *plan, size_t index, struct buf *out)
+/* Names run from broker-a to broker-z, then from broker-aa. */
+static void put_group_name(size_t index, struct buf *out)
 {
     buf_put_text(out, "broker-");
     if (index >= LETTER_COUNT) {
         buf_printf(out, "%c", (int)('a' + index / LETTER_COUNT - 1));
     }
     buf_printf(out, "%c", (int)('a' + index % LETTER_COUNT));
+}
+
+/* Writes one item of the `groups` setting. The node ids follow unless the group is on every host.
+ */
+static void put_group(const struct plan *plan, size_t index, struct buf *out)
+{
+    put_group_name(index, out);
     char separator = '@';
     NODE_SET_FOREACH(id, &plan->groups[index])
     {
@@ -102,6 +111,10 @@ static void put_broker(const struct plan *plan, size_t self, struct buf *out)
     {
         buf_put_text(out, id == node_set_next(&plan->nameservers, 0) ? "\nnamesrvAddr=" : ";");
         put_host(plan->hosts[id - 1], NAMESERVER_PORT, out);
+    }
+    if (plan->floating.size > 0) {
+        buf_printf(out, "\n\n# keepalived moves these between the hosts.\nfloatingAddresses=%.*s",
+                   SLICE_ARGS(buf_slice(&plan->floating)));
     }
     buf_put_text(out, "\n\nstorePathRootDir=");
     config_escape(slice_text(plan->options->data), out);
@@ -219,6 +232,23 @@ static enum cli_exit place(struct cli *cli, struct plan *plan)
     return check_limits(cli, plan);
 }
 
+static enum cli_exit place_floating(struct cli *cli, struct plan *plan)
+{
+    struct buf names = {0};
+    for (size_t i = 0; i < plan->group_count; i++) {
+        put_group_name(i, &names);
+        buf_put_text(&names, ";");
+    }
+    const struct floating_cluster cluster = {.hosts = plan->hosts,
+                                             .host_count = plan->count,
+                                             .groups = buf_slice(&names),
+                                             .group_count = plan->group_count,
+                                             .everywhere = plan->replicas == plan->count};
+    enum cli_exit code = floating_setup(cli, plan->options->floating, &cluster, &plan->floating);
+    buf_close(&names);
+    return code;
+}
+
 static enum cli_exit write_secrets(struct cli *cli, const struct plan *plan, const char *name)
 {
     char key[PATH_MAX];
@@ -304,11 +334,14 @@ static void print_next_steps(FILE *out, const struct plan *plan)
             "Copy each directory to its host and run there:\n\n"
             "  sudo install -m 640 -g raftmq * /etc/raftmq/\n"
             "  sudo systemctl enable --now raftmq-nameserver raftmq-broker\n\n"
-            "%sThen check the cluster from here:\n\n  raftmq doctor %s\n",
+            "%s%sThen check the cluster from here:\n\n  raftmq doctor %s\n",
             (plan->replicas - 1) / 2, plan->count,
             node_set_count(&plan->nameservers) < plan->count
                 ? "Leave out raftmq-nameserver on hosts that have no namesrv.conf.\n"
                 : "",
+            plan->floating.size > 0 ? "For the floating addresses, install keepalived on each host "
+                                      "and run there:\n\n" FLOATING_SETUP_COMMANDS "\n"
+                                    : "",
             buf_text(&connection));
     buf_close(&connection);
 }
@@ -332,12 +365,14 @@ static enum cli_exit run_init(struct cli *cli, const void *opaque, char **argume
         code = read_host(cli, arguments[plan->count], plan);
     }
     code = code == CLI_OK ? place(cli, plan) : code;
+    code = code == CLI_OK && options->floating != NULL ? place_floating(cli, plan) : code;
     for (size_t i = 0; code == CLI_OK && i < plan->count; i++) {
         code = write_host(cli, plan, i, plan->names[i]);
     }
     if (code == CLI_OK) {
         print_next_steps(cli->out, plan);
     }
+    buf_close(&plan->floating);
     free(plan);
     return code;
 }
@@ -359,6 +394,9 @@ static const struct cli_flag flags[] = {
     {2, "nameservers", CLI_NUMBER, "COUNT",
      "hosts with a nameserver (default: all of up to 9 hosts, else 3)",
      offsetof(struct init_options, nameservers), 1, MEMBERS_MAX},
+    {3, "floating", CLI_TEXT, "ADDRESS/PREFIX",
+     "one floating address, or a list with one per broker group",
+     offsetof(struct init_options, floating), 0, 0},
     {1, "insecure", CLI_SWITCH, NULL, "generate no keys: anyone who reaches a port may do anything",
      offsetof(struct init_options, insecure), 0, 0},
     {0},

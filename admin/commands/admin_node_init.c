@@ -1,4 +1,5 @@
 /* raftmq node init: invites a host into the cluster and writes its configuration. */
+#include "admin/cluster/floating_setup.h"
 #include "admin/cluster/operations.h"
 #include "admin/cluster/users.h"
 #include "admin/format/output.h"
@@ -221,6 +222,7 @@ static enum cli_exit write_files(struct cli *cli, struct joiner *joiner, json_in
             code = secret_write(cli, buf_text(&path), buf_text(&joiner->secrets[i]));
         }
     }
+    bool floats = model_value(joiner, "floatingAddresses", &text)[0] != '\0';
     buf_close(&path);
     buf_close(&text);
     if (code == CLI_OK && !cli->json) {
@@ -228,9 +230,12 @@ static enum cli_exit write_files(struct cli *cli, struct joiner *joiner, json_in
             cli->out,
             "\nWrote %s. Copy it to its host and run there:\n\n"
             "  sudo install -m 640 -g raftmq * /etc/raftmq/\n"
-            "  sudo systemctl enable --now raftmq-broker\n\n"
+            "  sudo systemctl enable --now raftmq-broker\n\n%s"
             "Then give it replicas with `raftmq cluster rebalance` or `raftmq broker-group add`.\n",
-            joiner->directory);
+            joiner->directory,
+            floats ? "For the floating addresses, install keepalived there, and run on EVERY "
+                     "host:\n\n" FLOATING_SETUP_COMMANDS "\n"
+                   : "");
     }
     return code;
 }

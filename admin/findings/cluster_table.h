@@ -145,6 +145,28 @@
     X(OTHER_ADDRESS_UNREACHABLE, "other-address-unreachable", WARNING, "reach",                    \
       "clients get {addresses} from the setting {setting}, and cannot be served there from here",  \
       "If this machine is where such clients run, open these ports, or correct the setting.")      \
+    X(FLOATING_UNHELD, "floating-unheld", PROBLEM, "floating",                                     \
+      "no host of {groups} holds the floating address {address}",                                  \
+      "Run keepalived on every host, and read its log with `journalctl -u keepalived`. If no "     \
+      "host "                                                                                      \
+      "runs all broker groups, give each group its own address in floatingAddresses.")             \
+    X(FLOATING_CONTESTED, "floating-contested", PROBLEM, "floating",                               \
+      "several hosts hold the floating address {address}: {hosts}",                                \
+      "Let VRRP (IP protocol 112) pass between the hosts, and run keepalived on each.")            \
+    X(FLOATING_UNREACHABLE, "floating-unreachable", PROBLEM, "floating",                           \
+      "{host} holds a floating address, but cannot be reached from here at {addresses}",           \
+      "Open these ports, and check that no other machine has the address. If the network does "    \
+      "not "                                                                                       \
+      "carry a moved address, as in most clouds, stop keepalived and remove floatingAddresses.")   \
+    X(FLOATING_MISSING, "floating-missing", WARNING, "floating",                                   \
+      "floatingAddresses has no address for {groups}",                                             \
+      "Add GROUP@ADDRESS to that setting on every node, and restart the nodes in turn.")           \
+    X(KEEPALIVED_UNREADY, "keepalived-unready", PROBLEM, "floating",                               \
+      "keepalived [does not check the node on {absent}][lacks a node or a floating address in "    \
+      "its "                                                                                       \
+      "configuration on {outdated}]",                                                              \
+      "There, run `sudo raftmq-broker -c /etc/raftmq/broker.conf --write-keepalived` and "         \
+      "`sudo systemctl reload-or-restart keepalived`.")                                            \
     X(NOT_RAFTMQ, "not-raftmq", PROBLEM, "reach",                                                  \
       "the server at {addresses}, which is listed for {groups}, is no raftmq broker",              \
       "Ignore this during a migration from Apache RocketMQ. Otherwise, give the two clusters "     \
@@ -283,6 +305,8 @@
     X(DISK_FULL, RETENTION_BLOCKED, "node")                                                        \
     X(TWO_VOTERS, UNDER_REPLICATED, "groups")                                                      \
     X(BACKUP_BEHIND, ARCHIVE_FAILING, "groups")                                                    \
+    X(FLOATING_UNHELD, ADDRESS_UNREACHABLE, "groups")                                              \
+    X(ROUTE_UNREACHABLE, FLOATING_UNREACHABLE, "addresses")                                        \
     X(ROUTE_UNREACHABLE, NODE_DOWN, "addresses")                                                   \
     X(ROUTE_UNREACHABLE, ADDRESS_UNREACHABLE, "addresses")                                         \
     X(ROUTE_UNREACHABLE, REPLICA_CLOSED, "addresses")                                              \

@@ -137,6 +137,26 @@ static void check_gateway(struct cli *cli, const struct sighting *at, json_t *tr
     }
 }
 
+/* Checks a floating address that this replica holds, at the replica's port. */
+static void check_floating(struct cli *cli, const struct sighting *at, json_t *findings)
+{
+    const json_t *floating = json_object_get(at->report, "floating");
+    const char *host = json_member_word(floating, "address");
+    const char *colon = strrchr(at->address, ':');
+    char address[HOST_TEXT_SIZE];
+    if (colon == NULL || strcmp(json_member_word(floating, "state"), "held") != 0) {
+        return;
+    }
+    snprintf(address, sizeof address, "%s%s", host, colon);
+    if (serves_group(cli, address, at->name)) {
+        finding_passed(findings, "floating", at->name, "%s is served by %s", address, at->host);
+    } else {
+        finding_add(findings, FINDING_FLOATING_UNREACHABLE, host,
+                    json_pack("{s:s, s:[s], s:[s]}", "host", at->host, "addresses", address,
+                              "groups", at->name));
+    }
+}
+
 void address_findings(const struct cli *cli, const json_t *groups, json_t *findings)
 {
     struct cli quiet = cli_quiet(cli);
@@ -151,6 +171,7 @@ void address_findings(const struct cli *cli, const json_t *groups, json_t *findi
     {
         check_external(&quiet, &at, tried, findings);
         check_gateway(&quiet, &at, tried, findings);
+        check_floating(&quiet, &at, findings);
     }
     json_decref(tried);
 }

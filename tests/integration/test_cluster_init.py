@@ -18,6 +18,7 @@ class ClusterInit(unittest.TestCase):
             [os.path.join(BINARIES, "raftmq"), "cluster", "init", "-D", self.directory, *hosts,
              *options], capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, expect, done.stderr)
+        self.error = done.stderr
         if expect != 0:
             return self.assertEqual(os.listdir(self.directory), [])
         self.file = self.directory / hosts[-1].split("@")[0] / "broker.conf"
@@ -31,6 +32,24 @@ class ClusterInit(unittest.TestCase):
         self.assertEqual(self.settings["groups"], "broker-a;broker-b;broker-c")
         self.assertEqual(self.settings["namesrvAddr"], "a:9876;b:9876;c:9876")
         self.assertNotIn("rack", self.settings)
+
+    def test_floating_addresses_are_checked_against_the_hosts(self):
+        hosts = [f"10.0.0.{n}" for n in (1, 2, 3, 4)]
+        self.init(hosts[:3], "--floating", "10.0.0.9/24")
+        self.assertEqual(self.settings["floatingAddresses"], "10.0.0.9")
+        self.init(hosts, "-g2", "--floating", "10.0.0.8, 10.0.1.9/16")
+        self.assertEqual(self.settings["floatingAddresses"], "broker-a@10.0.0.8;broker-b@10.0.1.9")
+        for count, value, error in (
+                (3, "10.0.1.9/24", "not a host address in the subnet of 10.0.0.1"),
+                (3, "10.0.0.255/24", "not a host address"), (3, "10.0.0.2/24", "belongs to"),
+                (3, "10.0.0.9", "prefix length"), (3, "10.0.0.9/33", "prefix length"),
+                (3, "", "prefix length"), (3, "mq/24", "not an IPv4"), (3, "fd00::9/64", "IPv4"),
+                (3, "10.0.0.8/24,10.0.0.9", "each of the 3"), (1, "10.0.0.9/24", "several hosts"),
+                (3, "10.0.0.8/24,10.0.0.9,10.0.0.9", "must differ"),
+                (4, "10.0.0.9/24", "cannot share an address")):
+            with self.subTest(value):
+                self.init(hosts[:count], "--floating", value, expect=2)
+                self.assertIn(error, self.error)
 
     def test_replicas_are_even_and_on_different_racks(self):
         for count, racks, group_count, replicas in (

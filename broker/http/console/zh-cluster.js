@@ -113,6 +113,21 @@ export const CLUSTER_FINDINGS = {
   "other-address-unreachable": [
     "客户端通过配置项 {setting} 得到地址 {addresses}，但从这里无法在该地址获得服务",
     "如果这类客户端运行在本机，请开放这些端口，或更正该配置项。"],
+  "floating-unheld": [
+    "{groups} 的主机都没有持有浮动地址 {address}",
+    "在每台主机上运行 keepalived，并用 `journalctl -u keepalived` 查看其日志。如果没有主机运行全部 Broker 组，请在 floatingAddresses 中为每个组指定各自的地址。"],
+  "floating-contested": [
+    "多台主机同时持有浮动地址 {address}：{hosts}",
+    "在主机之间放行 VRRP（IP 协议 112），并在每台主机上运行 keepalived。"],
+  "floating-unreachable": [
+    "{host} 持有浮动地址，但从这里无法通过 {addresses} 访问",
+    "开放这些端口，并确认没有其他机器使用该地址。如果网络不支持地址漂移（多数云平台如此），请停止 keepalived 并删除 floatingAddresses。"],
+  "floating-missing": [
+    "floatingAddresses 中没有 {groups} 的地址",
+    "在每个节点的该配置项中添加 GROUP@ADDRESS，然后依次重启节点。"],
+  "keepalived-unready": [
+    "keepalived [没有检查 {absent} 上的节点][在 {outdated} 上的配置缺少节点或浮动地址]",
+    "在这些主机上运行 `sudo raftmq-broker -c /etc/raftmq/broker.conf --write-keepalived` 和 `sudo systemctl reload-or-restart keepalived`。"],
   "not-raftmq": [
     "{addresses} 上的服务器被列为 {groups}，但它不是 raftmq Broker",
     "如果正在从 Apache RocketMQ 迁移，可以忽略。否则，请为两个集群使用不同的 NameServer。"],
