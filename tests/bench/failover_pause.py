@@ -3,7 +3,8 @@
 
     RAFTMQ_BIN=build/release/bin tests/bench/failover_pause.py
 
-Modes: through `raftmq agent`, direct, behind a `stableAddress`, and Apache's DLedger mode.
+Modes: with one floating address or one for each broker group, through `raftmq agent`, direct,
+behind a `stableAddress`, and Apache's DLedger mode.
 Plain, keyed and transaction are producers; push and orderly are consumers; commit is the delay
 from a commit to its delivery. ">" marks a client that had not recovered when the host returned.
 """
@@ -14,7 +15,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "interop"))
 
-from failover_clients import GRPC, REMOTING
+from failover_clients import CROWDED, GRPC, REMOTING
 from failover_run import run
 from failover_sites import FAULTS, SITES
 
@@ -35,11 +36,14 @@ def longest(faults, client, measure, timeout):
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--modes", nargs="+", choices=SITES, default=["agent", "direct", "dledger"])
-    parser.add_argument("--kinds", nargs="+", choices=FAULTS, default=FAULTS)
-    parser.add_argument("--clients", nargs="+", choices=REMOTING + GRPC)
+    parser.add_argument("--modes", nargs="+", choices=SITES,
+                        default=["floating", "agent", "direct", "dledger"])
+    parser.add_argument("--kinds", nargs="+", choices=(*FAULTS, "partition", "restart"),
+                        default=FAULTS)
+    parser.add_argument("--clients", nargs="+", choices=REMOTING + GRPC + CROWDED)
     parser.add_argument("--faults", type=int, default=1, help="of each kind (1)")
     parser.add_argument("--timeout", type=int, default=75, help="longest fault, seconds (75)")
+    parser.add_argument("--each", action="store_true", help="also print each fault's pauses")
     options = parser.parse_args()
     print(f"Seconds, for {' / '.join(options.kinds)}\n")
     heads = ("mode", "client", *MEASURES, "sent", "failed", "lost", "stored twice", "out of order",
@@ -54,6 +58,10 @@ def main():
                                 for faults in by_kind) for measure in MEASURES)
             row(mode, client, *cells, len(history.sent),
                 *map(len, outcome.findings[client].values()), history.redelivered)
+        for fault in outcome.faults if options.each else []:
+            for client, pauses in fault.pauses.items():
+                print(fault.kind, client, *(f"{m}={pauses[m]:.1f}" for m in MEASURES if m in pauses),
+                      file=sys.stderr)
         for (client, kind), (_, examples) in outcome.found().items():
             print(f"{client}, {kind}: {'; '.join(examples)[:300]}", file=sys.stderr)
 

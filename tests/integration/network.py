@@ -189,9 +189,9 @@ class Network:
                         f" type nat hook prerouting priority -100; {rules} }}; }}")
         return host
 
-    def init_cluster(self, *names, secure=False):
+    def init_cluster(self, *names, secure=False, options=()):
         self.router.run("raftmq", "cluster", "init", *names, "--directory", self.directory,
-                        *([] if secure else ["--insecure"]))
+                        *options, *([] if secure else ["--insecure"]))
         if secure:
             self.credentials = f"{self.directory}/{names[0]}/admin.credentials"
         self.namesrv = ";".join(f"{name}:9876" for name in names)

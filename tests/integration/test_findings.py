@@ -40,6 +40,9 @@ ELSEWHERE = {
     "commits-waiting": "test_twins", "commits-halted": "test_twins",
     "deleted-early": "test_disk_pressure", "retention-blocked": "test_upgrade_retention",
     "history-unreadable": "test_history", "node-id-taken": "test_clones",
+    "floating-unheld": "test_floating", "floating-contested": "test_floating",
+    "floating-unreachable": "test_floating", "floating-missing": "test_floating",
+    "keepalived-unready": "test_floating",
 }
 lose_tail = LostTail.lose_tail
 del LostTail  # Its tests are not this module's.

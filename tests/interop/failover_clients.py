@@ -17,6 +17,8 @@ from secured import secret_of
 
 REMOTING = ("java-4.9.8", "java-5.5.0", "go")
 GRPC = ("grpc-java", "grpc-go", "grpc-python")
+# 50 consumer groups in one client instance. A message counts as delivered when all have it.
+CROWDED = ("java-4.9.8x50", "java-5.5.0x50")
 USER = "shopper"
 KEYS = 6
 SOURCES = HERE / "load"
@@ -34,6 +36,7 @@ def _make(product, sources, command, **options):
 
 def program(name):
     """Builds a client's program if need be, and returns its command."""
+    name, _, groups = name.partition("x")
     installed = f"{name}/ready" if name in GRPC else "library-go" if name == "go" else name
     if not (BUILT / installed).exists():
         raise unittest.SkipTest(f"the client {name} is not available")
@@ -42,7 +45,7 @@ def program(name):
         main, path = f"{protocol.title()}Load", f"{place}:{BUILT / name}/lib/*"
         _make(place / "Load.class", ["Load.java", f"{main}.java"],
               ["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", path, "-d", place])
-        return ["java", *QUICK_JVM, "-Xmx256m", "-cp", path, main]
+        return ["java", *QUICK_JVM, "-Xmx256m", f"-Dload.groups={groups or 1}", "-cp", path, main]
     if "go" in name:
         newer = {"PATH": f"/usr/lib/go-1.23/bin:{os.environ['PATH']}", "GOTOOLCHAIN": "auto"}
         _make(place, ["load.go", f"{protocol}_load.go"],

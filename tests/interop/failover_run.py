@@ -110,8 +110,18 @@ class Run:
         stalled = wait_none(lambda: self._stalled(0), self.timeout)
         assert not stalled, (stalled, [[*each.failed.values()][:1] for each in self.applications])
 
+    def restart(self):
+        """A rolling restart of all nodes."""
+        start = time.monotonic()
+        for node in self.site.nodes:
+            self.site.restart(node)
+        end = time.monotonic()
+        return Fault("restart", start, end, [], wait_none(lambda: self._stalled(end), self.timeout))
+
     def fault(self, kind, number):
-        node = self.site.leader(self.site.groups[number % len(self.site.groups)])[0]
+        if kind == "restart":
+            return self.restart()
+        node = self.site.victim(number)
         with self.site.fault(kind, node):
             start = time.monotonic()
             probes = self._probe()
@@ -144,7 +154,7 @@ class Run:
 
 
 def run(mode, kinds, count, clients=None, timeout=120):
-    """`count` faults of each kind on a site of SITES, at each broker group's leader in turn."""
+    """`count` faults of each kind on a site of SITES. The kind "restart" is a rolling restart."""
     applications = [Application(name) for name in SITES[mode].clients
                     if clients is None or name in clients]
     with Network() as network:

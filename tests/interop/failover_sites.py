@@ -6,9 +6,10 @@ import signal
 from pathlib import Path
 
 import apache_sources
-from failover_clients import GRPC, REMOTING, USER
+from failover_clients import CROWDED, GRPC, REMOTING, USER
 
 # isort: split
+import floating
 from cluster import wait_for
 from network import require
 from secured import Signed, secret_of
@@ -16,10 +17,6 @@ from secured import Signed, secret_of
 FAULTS = ("silent", "frozen", "kill")
 CLUSTER_INFO = 106
 START_SECONDS = 300
-SILENCE = """table inet silence {
-    chain input { type filter hook input priority 0; iif eth0 drop; }
-    chain output { type filter hook output priority 0; oif eth0 drop; }
-}"""
 
 
 class Site:
@@ -62,21 +59,26 @@ class Site:
 
         return wait_for(f"a leader of {group}", listed, START_SECONDS)[0]
 
+    def victim(self, number):
+        """The host for the fault with this number: each broker group's leader in turn."""
+        return self.leader(self.groups[number % len(self.groups)])[0]
+
     @contextlib.contextmanager
     def fault(self, kind, node):
-        """It hits the host's broker and its nameserver."""
+        """It hits the host's broker and its nameserver. `kind` is of FAULTS, or "partition"."""
         self.down = node
-        if kind == "silent":
-            node.run("nft", "-f", "-", text=SILENCE)
-        else:
-            self._signal(node, signal.SIGKILL if kind == "kill" else signal.SIGSTOP)
-        self.on_change()
-        yield
-        if kind == "silent":
-            node.run("nft", "delete table inet silence")
-        elif kind == "frozen":
+        with contextlib.ExitStack() as stack:
+            if kind == "silent":
+                stack.enter_context(floating.silent(node))
+            elif kind == "partition":
+                stack.enter_context(floating.cut_off(node, self.nodes))
+            else:
+                self._signal(node, signal.SIGKILL if kind == "kill" else signal.SIGSTOP)
+            self.on_change()
+            yield
+        if kind == "frozen":
             self._signal(node, signal.SIGCONT)
-        else:
+        elif kind == "kill":
             for process in self.processes[node]:
                 process.wait()
             self.processes[node] = self.start_node(node)
@@ -99,9 +101,11 @@ class Direct(Site):
     groups = ("broker-a", "broker-b", "broker-c")
     clients = REMOTING + GRPC
     options = ("-scleanFileForciblyEnable=false",)
+    init_options = ()
 
     def start(self):
-        self.network.init_cluster(*(node.name for node in self.nodes), secure=True)
+        self.network.init_cluster(*(node.name for node in self.nodes), secure=True,
+                                  options=self.init_options)
         super().start()
         file = Path(self.network.directory, "user.credentials")
         file.write_text(f"accessKey={USER}\nsecretKey={secret_of(USER)}\n")
@@ -113,6 +117,14 @@ class Direct(Site):
 
     def wait_healthy(self):
         self.client.wait_healthy()
+
+    def restart(self, node):
+        """As the guide describes it."""
+        self.client.cli("node", "drain", node.name, "--wait")
+        self.processes[node][1].terminate()
+        self.processes[node][1].wait()
+        self.processes[node][1] = self.network.start_broker(node, *self.options)
+        self.wait_healthy()
 
     def create(self, topic, orderly):
         self.client.create_topic(topic)
@@ -152,6 +164,39 @@ class Balanced(Direct):
                         for n, to in enumerate(targets))
         self.client.run("nft", "flush ruleset; table ip balancer { chain output {"
                         f" type nat hook output priority -100; {rules} }}; }}")
+
+
+class Floating(Direct):
+    """One floating address for the cluster. Faults hit its holder, which also leads a group."""
+
+    floating = floating.ADDRESSES[:1]
+    clients = Direct.clients + CROWDED
+
+    def start(self):
+        self.init_options = floating.option(self.floating)
+        super().start()
+        for node in self.nodes:
+            floating.Keepalived(node).configure()
+        self.victim(0)
+
+    def address_for(self, client):
+        if client in GRPC:
+            return ";".join(f"{address}:8081" for address in self.floating)
+        return super().address_for(client)
+
+    def victim(self, number):
+        def holder():
+            status = self.client.attempt("raftmq", "cluster", "status", "-n", self.network.namesrv)
+            found = floating.holders(self.nodes, self.floating[number % len(self.floating)])
+            return "keepalived" not in status.stdout and len(found) == 1 and found[0]
+
+        return wait_for("one holder", holder, START_SECONDS)
+
+
+class FloatingEach(Floating):
+    """An address for each broker group."""
+
+    floating = floating.ADDRESSES
 
 
 class DLedger(Site):
@@ -204,4 +249,5 @@ class DLedger(Site):
                     "writeQueueNums": "1", "topicFilterType": "SINGLE_TAG", "order": "false"})
 
 
-SITES = {"agent": WithAgent, "direct": Direct, "stable": Balanced, "dledger": DLedger}
+SITES = {"agent": WithAgent, "direct": Direct, "stable": Balanced, "dledger": DLedger,
+         "floating": Floating, "floating-each": FloatingEach}

@@ -33,7 +33,8 @@ CI_INTEROP = (
 
 # These run after the others, one at a time. They require that no call of six clients exceeds its
 # deadline of 3 s, which takes both cores of a small machine.
-ALONE = ("interop/test_client_failover",)
+# A starved host would also lose its floating address.
+ALONE = ("interop/test_client_failover", "integration/test_floating")
 
 # Arguments of tests/sim/seeds.py. Without --first, fresh, mixed and repeat take fresh seeds.
 SEEDS = {

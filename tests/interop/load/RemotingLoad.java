@@ -1,5 +1,4 @@
-import java.util.List;
-import java.util.Map;
+import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.rocketmq.acl.common.*;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
@@ -12,6 +11,8 @@ import org.apache.rocketmq.remoting.RPCHook;
 /** rocketmq-client at its defaults. See Application in ../failover_clients.py. */
 public class RemotingLoad implements TransactionListener {
     static final Map<String, LocalTransactionState> OUTCOMES = new ConcurrentHashMap<>();
+    static final int GROUPS = Integer.getInteger("load.groups", 1);
+    static final Map<String, Set<String>> READERS = new HashMap<>();
 
     public LocalTransactionState executeLocalTransaction(Message half, Object unused) {
         OUTCOMES.put(new String(half.getBody()), LocalTransactionState.COMMIT_MESSAGE);
@@ -27,14 +28,30 @@ public class RemotingLoad implements TransactionListener {
         return result;
     }
 
+    /** Returns the messages that this consumer group is the last to get. */
+    static synchronized List<MessageExt> readByAll(List<MessageExt> messages, String group) {
+        List<MessageExt> complete = new ArrayList<>();
+        for (MessageExt message : messages) {
+            String body = new String(message.getBody());
+            Set<String> readers = READERS.computeIfAbsent(body, unused -> new HashSet<>());
+            readers.add(group);
+            if (readers.size() == GROUPS) {
+                READERS.remove(body);
+                complete.add(message);
+            }
+        }
+        return complete;
+    }
+
     static void check(SendResult result) {
         if (result.getSendStatus() != SendStatus.SEND_OK) {
             throw new IllegalStateException(result.getSendStatus().name());
         }
     }
 
-    static DefaultMQPushConsumer consumer(String topic, RPCHook user) throws Exception {
-        var consumer = new DefaultMQPushConsumer(topic, user, new AllocateMessageQueueAveragely());
+    static DefaultMQPushConsumer consumer(String group, String topic, RPCHook user)
+            throws Exception {
+        var consumer = new DefaultMQPushConsumer(group, user, new AllocateMessageQueueAveragely());
         consumer.subscribe(topic, "*");
         return consumer;
     }
@@ -44,11 +61,17 @@ public class RemotingLoad implements TransactionListener {
         System.setProperty("rocketmq.namesrv.addr", arguments[0]);
         String plain = arguments[1], keyed = arguments[2];
         RPCHook user = new AclClientRPCHook(new SessionCredentials(arguments[3], arguments[4]));
-        var push = consumer(plain, user);
-        push.registerMessageListener((MessageListenerConcurrently) (messages, context) ->
-            consume(messages, ConsumeConcurrentlyStatus.CONSUME_SUCCESS));
-        push.start();
-        var orderly = consumer(keyed, user);
+        for (int number = 0; number < GROUPS; number++) {
+            String group = number == 0 ? plain : plain + "-" + number;
+            var push = consumer(group, plain, user);
+            if (GROUPS > 1) {
+                push.setInstanceName("crowd");
+            }
+            push.registerMessageListener((MessageListenerConcurrently) (messages, context) ->
+                consume(readByAll(messages, group), ConsumeConcurrentlyStatus.CONSUME_SUCCESS));
+            push.start();
+        }
+        var orderly = consumer(keyed, keyed, user);
         orderly.registerMessageListener((MessageListenerOrderly) (messages, context) ->
             consume(messages, ConsumeOrderlyStatus.SUCCESS));
         orderly.start();
