@@ -1,8 +1,8 @@
 /* The thread that runs the holding rule (rules/holding.h) for each floating address. It sees which
  * addresses the host has, responds to keepalived's health check (check_wire.h), and tells the
  * groups and the gateway through the board's floating_signals. Call these from the main thread. */
-#ifndef BROKER_HOST_FLOATING_ADDRESS_WATCHER_H
-#define BROKER_HOST_FLOATING_ADDRESS_WATCHER_H
+#ifndef BROKER_HOST_ADDRESS_WATCHER_H
+#define BROKER_HOST_ADDRESS_WATCHER_H
 
 #include "broker/host/node_view.h"
 

@@ -1,4 +1,4 @@
-#include "broker/host/floating/address_watcher.h"
+#include "broker/host/address_watcher.h"
 
 #include "broker/host/floating/check_wire.h"
 #include "broker/host/floating/floating_facts.h"
