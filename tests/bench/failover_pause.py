@@ -62,6 +62,7 @@ def main():
             for client, pauses in fault.pauses.items():
                 print(fault.kind, client, *(f"{m}={pauses[m]:.1f}" for m in MEASURES if m in pauses),
                       file=sys.stderr)
+        print(f"Stored twice, and not by a retry in a fault: {outcome.doubled()}", file=sys.stderr)
         for (client, kind), (_, examples) in outcome.found().items():
             print(f"{client}, {kind}: {'; '.join(examples)[:300]}", file=sys.stderr)
 

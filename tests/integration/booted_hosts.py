@@ -49,6 +49,7 @@ class Machine:
         with host.log.open("ab") as log:
             process = network.stack.enter_context(subprocess.Popen(
                 [*host.prefix, "systemd-nspawn", "--boot", "--register=no", "--keep-unit",
+                 "--capability=CAP_NET_ADMIN",  # For keepalived, in the host's own namespace.
                  "--resolv-conf=off", "--link-journal=no", f"--machine={host.name}",
                  f"--directory={self.root}"], stdin=subprocess.DEVNULL, stdout=log, stderr=log))
         network.stack.callback(process.terminate)

@@ -19,6 +19,8 @@ SEND, PULL, ROUTE, PULL_NOT_FOUND = 310, 11, 105, 19
 
 
 class Site(unittest.TestCase):
+    options = ("-sfloatingMoveDelayMs=3000",)
+
     def start(self, addresses=()):
         self.network = self.enterContext(Network())
         self.nodes = [self.network.add(name) for name in NAMES]
@@ -34,7 +36,7 @@ class Site(unittest.TestCase):
         self.client.create_topic("T")
 
     def start_broker(self, node):
-        self.brokers[node] = self.network.start_broker(node, "-sfloatingMoveDelayMs=3000")
+        self.brokers[node] = self.network.start_broker(node, *self.options)
 
     def restart(self, node, line=""):
         """With one more line in its broker.conf."""
@@ -228,6 +230,8 @@ class Configuration(unittest.TestCase):
 
 
 class LoadBalancer(Site):
+    options = ()
+
     def test_it_turns_away_from_a_node_without_peers_but_not_in_an_election(self):
         require("haproxy")
         self.start()

@@ -31,6 +31,7 @@ class Fault:
     end: float
     probes: list  # Of (application, measure, body).
     stuck: list  # The (client, measure) that had not recovered when the node returned.
+    away: tuple = (0, 0)  # From just before the node failed, until it returned.
     pauses: dict = dataclasses.field(default_factory=dict)  # Seconds, by client and measure.
 
 
@@ -44,6 +45,20 @@ class Outcome:
         return {(client, kind): (len(audit[kind]), audit[kind][:3])
                 for client, audit in self.findings.items() for kind in kinds or audit
                 if audit[kind]}
+
+    def doubled(self):
+        """What was stored twice, except for sends that their client retries because a fault took
+        the response. Transactions and the Java client's sends with a key have no such excuse."""
+        def retried(client, body):
+            history, (stream, number) = self.histories[client], body.split(":")
+            began = history.began[stream][int(number)]
+            retries = stream == "plain" or (stream == "keyed" and not client.startswith("java"))
+            return retries and any(
+                began < fault.away[1] and history.sent.get(body, math.inf) > fault.away[0]
+                for fault in self.faults)
+
+        return [(client, body) for client, audit in self.findings.items()
+                for body in audit["stored twice"] if not retried(client, body)]
 
 
 def wait_none(remaining, seconds):
@@ -122,6 +137,7 @@ class Run:
         if kind == "restart":
             return self.restart()
         node = self.site.victim(number)
+        before = time.monotonic()
         with self.site.fault(kind, node):
             start = time.monotonic()
             probes = self._probe()
@@ -131,7 +147,7 @@ class Run:
         end = time.monotonic()
         print(f"{kind} {node.name}: away for {lifted - start:.1f} s, "
               f"back in {end - lifted:.1f} s", *sorted(set(stuck)), file=sys.stderr)
-        return Fault(kind, start, end, probes, stuck)
+        return Fault(kind, start, end, probes, stuck, (before, lifted))
 
     def _stored(self, application):
         for group, topic in itertools.product(self.site.groups, application.topics.values()):

@@ -4,7 +4,7 @@ import math
 import os
 import unittest
 
-from failover_clients import GRPC, History
+from failover_clients import GRPC, REMOTING, History
 from failover_run import run
 from failover_sites import FAULTS
 
@@ -41,3 +41,25 @@ class Faults(unittest.TestCase):
         outcome = run("direct", ["silent"], int(os.environ.get("RAFTMQ_FAULTS", "3")), GRPC)
         self.assertEqual(outcome.found("lost", "out of order"), {})
         self.assertEqual([fault.stuck for fault in outcome.faults if fault.stuck], [])
+
+
+@long_only
+class FloatingAddresses(unittest.TestCase):
+    maxDiff = None
+
+    def check_faults(self, mode):
+        outcome = run(mode, [*FAULTS, "partition"], int(os.environ.get("RAFTMQ_FAULTS", "3")),
+                      REMOTING + GRPC)
+        self.assertEqual((outcome.found("lost", "out of order"), outcome.doubled()), ({}, []))
+        self.assertEqual([fault.stuck for fault in outcome.faults if fault.stuck], [])
+
+    def test_faults_with_one_address(self):
+        self.check_faults("floating")
+
+    def test_faults_with_one_for_each_group(self):
+        self.check_faults("floating-each")
+
+    def test_a_rolling_restart_fails_no_send(self):
+        for mode in "floating", "floating-each":
+            with self.subTest(mode):
+                self.assertEqual(run(mode, ["restart"], 1, REMOTING + GRPC).found(), {})

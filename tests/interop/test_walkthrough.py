@@ -95,6 +95,23 @@ class Walkthrough(unittest.TestCase):
             self.assertEqual(restarts.stdout, "exited, code=killed, status=9/KILL\n"
                              if machine is self.machines[0] else "")
 
+    def test_floating_addresses_add_one_option_and_one_step(self):
+        (installation, _), _, start, profile, *_ = commands(
+            (ROOT / "docs/guide/hosts.md").read_text())
+        init, keepalived = commands(
+            (ROOT / "docs/guide/floating.md").read_text().replace("10.0.0.", "10.77.0."))
+        self.boot(f"{installation}sudo apt install -y --no-install-recommends keepalived")
+        for step in init, start, keepalived, profile:
+            self.type(*step)
+
+        def holders():
+            return re.findall(r"(mq\d) +held", self.attempt(STATUS).stdout)
+
+        wait_for("the leaders' hosts", lambda: holders() == list(HOSTS), 120)
+        self.assertNotIn("keepalived", self.attempt(STATUS).stdout)
+        self.type("ssh mq1 sudo systemctl stop raftmq-broker", "")
+        wait_for("other holders", lambda: len(holders()) == len(HOSTS), 120)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"sort"
 	"strings"
 
 	"github.com/apache/rocketmq-client-go/v2"
@@ -25,6 +26,16 @@ func consume(_ context.Context, messages ...*primitive.MessageExt) (consumer.Con
 	return consumer.ConsumeSuccess, nil
 }
 
+// The client can reverse its list of broker groups whenever a route changes, which would move keys.
+type sorted struct{ inner producer.QueueSelector }
+
+func (selector sorted) Select(message *primitive.Message, queues []*primitive.MessageQueue,
+	last string) *primitive.MessageQueue {
+	own := append([]*primitive.MessageQueue{}, queues...)
+	sort.SliceStable(own, func(i, j int) bool { return own[i].BrokerName < own[j].BrokerName })
+	return selector.inner.Select(message, own, last)
+}
+
 func start(topic string, keyed bool) sender {
 	push, err := rocketmq.NewPushConsumer(consumer.WithNsResolver(resolver), consumer.WithCredentials(user),
 		consumer.WithGroupName(topic), consumer.WithConsumerOrder(keyed))
@@ -34,7 +45,7 @@ func start(topic string, keyed bool) sender {
 	options := []producer.Option{producer.WithNsResolver(resolver), producer.WithCredentials(user),
 		producer.WithGroupName(topic + "-producers")}
 	if keyed {
-		options = append(options, producer.WithQueueSelector(producer.NewHashQueueSelector()))
+		options = append(options, producer.WithQueueSelector(sorted{producer.NewHashQueueSelector()}))
 	}
 	client, err := rocketmq.NewProducer(options...)
 	must(err)
