@@ -18,7 +18,7 @@ uint64_t gateway_turn(struct gateway *gateway);
 /* Tell clients to take new calls elsewhere, and disconnect them once their calls have ended. */
 void gateway_drain(struct gateway *gateway);
 /* Tells the clients of these floating addresses to connect anew, and ends their long polls. Returns
- * true while any of their other calls is unfinished. */
+ * true while any of them still awaits a response. */
 bool gateway_dismiss(struct gateway *gateway, floating_set addresses);
 /* Close all connections. */
 void gateway_disconnect(struct gateway *gateway);

@@ -152,13 +152,14 @@ class OneAddress(Site):
         with floating.dropping(other, "ip protocol 112", "ip protocol 112"):
             self.expect("floating-contested", says=other.name)
 
+        self.client.create_topic("E")
+        self.expect()
         node = self.holder()
         self.wait_served()
         consumer = self.connect(f"{FIRST}:10911", 60)
         consumer.send_raw(encode(PULL, consumer.sign({
-            "consumerGroup": "G", "topic": "T", "queueId": "0", "maxMsgNums": "1", "sysFlag": "6",
-            "queueOffset": str(len(read_queue(consumer, "T", 0))), "subscription": "*",
-            "suspendTimeoutMillis": "100000"})))
+            "consumerGroup": "G", "topic": "E", "queueId": "0", "maxMsgNums": "1", "sysFlag": "6",
+            "queueOffset": "0", "subscription": "*", "suspendTimeoutMillis": "100000"})))
         self.client.cli("node", "drain", node.name, "--wait", "--client-refresh", "0")
         self.assertNotIn(node, floating.holders(self.nodes, FIRST))
         self.assertEqual(consumer.receive().code, PULL_NOT_FOUND)

@@ -131,15 +131,19 @@ void group_clients_tick(struct group_host *host)
 
 void group_clients_dismiss(struct group_host *host, floating_set closing, floating_set lost)
 {
+    bool pauses = host->clients.paused && lost != 0;
     LIST_FOREACH(at, &host->clients.connections)
     {
         struct client_conn *client = CONTAINER_OF(at, struct client_conn, link);
         if ((client->dialed & lost) != 0) {
             conn_reset(client->conn, STATUS_SHUTTING_DOWN);
+            pauses = true;
         } else if ((client->dialed & closing) != 0) {
             handover_dismiss(client->channel);
         }
     }
+    host->clients.paused = pauses;
+    listener_pause(&host->clients.listener, pauses);
 }
 
 static void report_closed(struct group_host *host)
@@ -221,6 +225,7 @@ void group_on_pending(struct listener *listener)
     client->channel = broker_channel_open(&host->broker, conn, conn_peer(conn));
     client->conn = conn;
     if (host->settings->floating.count > 0) {
+        conn_end_inherited_pause(conn);
         client->dialed = floating_list_match(&host->settings->floating, conn_dialed_address(conn));
     }
     list_append(&host->clients.connections, &client->link);

@@ -22,6 +22,7 @@ struct group_clients {
     struct listener listener;
     struct listener vip_listener;
     bool vip_open;
+    bool paused;             /* See group_clients_dismiss(). */
     struct list connections; /* Owns each struct client_conn until its connection has closed. */
     size_t count;
     /* The connections in reserved places: those accepted beyond maxConnections or the clients' file
@@ -47,7 +48,8 @@ WARN_UNUSED enum status group_clients_open(struct group_host *host);
 /* Call on each tick. */
 void group_clients_tick(struct group_host *host);
 /* Ends the long polls that came through the floating addresses in `closing`, and resets the
- * connections to those in `lost`. */
+ * connections to those in `lost`. So that their clients reconnect to the next holder, the listener
+ * then pauses until a call with an empty `lost`. */
 void group_clients_dismiss(struct group_host *host, floating_set closing, floating_set lost);
 /* Listen on the VIP port too, or log why not. */
 void group_open_vip(struct group_host *host);

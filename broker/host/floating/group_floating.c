@@ -23,7 +23,8 @@ static bool can_forward(struct group_host *host, uint64_t now)
     }
     bool silent = floating->silent_connection != 0 && floating->silent_term == broker->state.term &&
                   now < floating->silent_until_ms;
-    return broker_leads(broker) || (!silent && host->leader.failures < LINK_FAILURES_MAX);
+    bool follows = broker->state.leader_id != 0 && broker->state.leader_id != broker->self->id;
+    return !follows || (!silent && host->leader.failures < LINK_FAILURES_MAX);
 }
 
 void group_floating_tick(struct group_host *host, bool ready, uint64_t grace_ms, uint64_t now)
@@ -56,7 +57,7 @@ void group_floating_tick(struct group_host *host, bool ready, uint64_t grace_ms,
         consumer_nudges_begin(broker);
     }
     floating_set lost = duties.yielded | (duties.gone & host->floating.held);
-    if ((duties.closing | lost) != 0) {
+    if ((duties.closing | lost) != 0 || host->clients.paused) {
         group_clients_dismiss(host, duties.closing, lost);
         broker->tick_stepped = true;
     }

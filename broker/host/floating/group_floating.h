@@ -19,8 +19,8 @@ struct group_floating {
     uint64_t silent_until_ms;
 };
 
-/* `ready`: the replica passes /readyz, or would without a drain. It then counts as serving for
- * another `grace_ms`. */
+/* `ready`: the replica passes /readyz, or would without a drain or an election. It then counts as
+ * serving for another `grace_ms`. */
 void group_floating_tick(struct group_host *host, bool ready, uint64_t grace_ms, uint64_t now);
 
 /* The state of the broker group's own address on this host; HOLDING_FREE if it has none. */

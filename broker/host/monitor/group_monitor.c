@@ -8,7 +8,6 @@
 #include "broker/machine/state/feature.h"
 #include "broker/machine/transactions/contradictions.h"
 #include "common/base/config.h"
-#include "common/base/min_max.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -16,6 +15,7 @@
 enum { SCAN_PERIOD_MS = 1000 };
 
 static const char DRAINED[] = "drained";
+static const char NO_LEADER[] = "no leader";
 
 void group_series_free(struct group_series *series)
 {
@@ -56,13 +56,6 @@ void group_monitor_init(struct group_host *host, struct group_feed *feed)
                 (size_t)config_integer(host->settings->config, "metricsSeriesMax"));
 }
 
-/* Long enough for an election with a split vote. */
-static uint64_t election_grace_ms(const struct replica_view *view)
-{
-    enum { TIMEOUTS = 5, SHORTEST_MS = 1000 };
-    return u64_max(SHORTEST_MS, TIMEOUTS * (uint64_t)view->election_timeout_ms);
-}
-
 /* Returns why the replica cannot serve clients, or NULL. A full disk alone is no reason: the
  * replica still serves consumers and forwards sends. */
 static const char *why_unready(const struct group_host *host, const struct replica_view *view,
@@ -80,9 +73,8 @@ static const char *why_unready(const struct group_host *host, const struct repli
         {host->recovery != RECOVERY_NONE || host->rebuild.postponed, "corrupt data"},
         {apply_gate_stalls(host), "store stalls"},
         // Load balancers keep a node whose reason begins with "no leader".
-        {view->state.leader_id == 0 && now >= host->monitor.electing_until_ms,
-         "cut off, no leader"},
-        {view->state.leader_id == 0 || view->state.role == REPLICA_ELECTED, "no leader"},
+        {now >= host->monitor.isolation.cut_off_ms, "cut off, no leader"},
+        {view->state.leader_id == 0 || view->state.role == REPLICA_ELECTED, NO_LEADER},
         {view->state.role == REPLICA_LEADER && !replica_host_quorum_fresh(host->replica),
          "no quorum"},
         {host->fitness.lags || view->abstaining || view->behind != 0 || view->catching_up,
@@ -153,12 +145,11 @@ static void publish_sample(struct group_host *host, uint64_t now)
     sample->view.state = group_shown_state(host, sample->view.state);
     sample->view.repaired.frames += host->data.repaired.frames;
     sample->log_bytes = sample->view.log_end_position - sample->view.log_first_position;
-    uint64_t grace_ms = election_grace_ms(&sample->view);
-    if (sample->view.state.leader_id != 0) {
-        host->monitor.electing_until_ms = now + grace_ms;
-    }
+    bool in_touch = isolation_observe(&host->monitor.isolation, &sample->view, now);
     sample->unready = why_unready(host, &sample->view, now);
-    group_floating_tick(host, sample->unready == NULL || sample->unready == DRAINED, grace_ms, now);
+    bool serves =
+        sample->unready == NULL || sample->unready == DRAINED || sample->unready == NO_LEADER;
+    group_floating_tick(host, serves && in_touch, isolation_grace_ms(&sample->view), now);
     struct intent_gap gap = group_intent_gap(&sample->view, broker->topology, host->group);
     sample->missing_replicas = gap.missing;
     sample->pinned = gap.pinned;

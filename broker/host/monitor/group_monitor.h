@@ -5,6 +5,7 @@
 #define BROKER_HOST_MONITOR_GROUP_MONITOR_H
 
 #include "broker/host/group_feed.h"
+#include "broker/host/rules/isolation.h"
 #include "common/remoting/json_text.h"
 #include "raft-glue/replica_host.h"
 
@@ -16,8 +17,7 @@ struct group_monitor {
     struct meters meters;
     struct latency commit_latency;
     uint64_t scan_due_ms;
-    /* Monotonic time until which the lack of a leader passes for an election. */
-    uint64_t electing_until_ms;
+    struct isolation isolation;
 };
 
 void group_monitor_init(struct group_host *host, struct group_feed *feed);
