@@ -489,6 +489,13 @@ void replica_host_yield_space(struct replica_host *host, bool yields)
     }
 }
 
+void replica_host_report_disk(struct replica_host *host, bool faulty)
+{
+    if (host->peers != NULL) {
+        replica_peers_report_disk(host->peers, faulty);
+    }
+}
+
 void replica_host_drain(struct replica_host *host, bool draining)
 {
     host->draining = draining;

@@ -179,6 +179,8 @@ WARN_UNUSED enum status replica_host_change(struct replica_host *host, uint64_t 
 void replica_host_drain(struct replica_host *host, bool draining);
 /* Tell the other members whether this one is short of disk space. */
 void replica_host_report_space(struct replica_host *host, bool short_of_space);
+/* Tell them whether its disk hangs or is slow. True needs feature level 6. */
+void replica_host_report_disk(struct replica_host *host, bool faulty);
 /* See segment_log_yield_space(). */
 void replica_host_yield_space(struct replica_host *host, bool yields);
 
@@ -222,6 +224,7 @@ struct replica_member_view {
     bool resyncing;           /* From this replica. */
     bool draining;            /* Wants no leadership. */
     bool short_of_space;
+    bool disk_faulty;        /* Of another member: see replica_host_report_disk(). */
     uint64_t match_index;    /* Leader only. */
     uint64_t match_position; /* Of that entry in our log; 0 if it is not there. */
     uint64_t last_contact_ms_ago;
@@ -230,6 +233,7 @@ struct replica_member_view {
     bool reported;          /* Another member, which has recently told us: */
     uint64_t wall_ms;       /* what its wall clock says now, at least, */
     uint64_t sync_ms;       /* and the longest of its last log syncs. */
+    uint64_t report_ms_ago;
 };
 
 /* What the disk has left for the log. */

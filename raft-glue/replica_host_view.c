@@ -18,6 +18,7 @@ static void view_report(const struct replica_host *host, struct replica_member_v
     if (member->reported) {
         member->wall_ms = report.wall_ms + age_ms;
         member->sync_ms = report.sync_ms;
+        member->report_ms_ago = age_ms;
     }
 }
 
@@ -45,6 +46,7 @@ static void view_member(const struct replica_host *host, const struct replica_kn
         member->client_host = replica_peers_client_host(host->peers, id);
         member->feature_level = replica_peers_feature_level(host->peers, id);
         member->draining = replica_peers_draining(host->peers, id);
+        member->disk_faulty = replica_peers_disk_faulty(host->peers, id);
         member->connected = replica_peers_connected(host->peers, id);
         member->link_trouble = link_trouble_word(replica_peers_trouble(host->peers, id));
         member->resyncing = replica_peers_resyncing(host->peers, id);

@@ -223,6 +223,7 @@ static void on_connected(uv_connect_t *connect, int status)
         .kind = HELLO_LINK,
         .draining = peers->draining,
         .short_of_space = peers->short_of_space,
+        .disk_faulty = peers->disk_faulty,
         .sender = peers->options.self,
         .receiver = link->member.id,
         .members = peers->options.members_hash,

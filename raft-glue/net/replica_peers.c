@@ -193,6 +193,7 @@ void peers_note(struct replica_peers *peers, const struct hello *hello)
         .client_host = hello->client_host,
         .draining = hello->draining,
         .short_of_space = hello->short_of_space,
+        .disk_faulty = hello->disk_faulty,
         .report = at->report,
         .reported_ms = at->id == hello->sender ? at->reported_ms : 0,
     };
@@ -279,6 +280,16 @@ void replica_peers_report_space(struct replica_peers *peers, bool short_of_space
 bool replica_peers_short_of_space(const struct replica_peers *peers, uint64_t id)
 {
     return id == peers->options.self ? peers->short_of_space : find_word(peers, id)->short_of_space;
+}
+
+void replica_peers_report_disk(struct replica_peers *peers, bool faulty)
+{
+    set_flag(peers, &peers->disk_faulty, faulty);
+}
+
+bool replica_peers_disk_faulty(const struct replica_peers *peers, uint64_t id)
+{
+    return find_word(peers, id)->disk_faulty;
 }
 
 void replica_peers_renew_from(struct replica_peers *peers, uint64_t id)

@@ -91,6 +91,9 @@ bool replica_peers_draining(const struct replica_peers *peers, uint64_t id);
 /* The same for being short of disk space; id may be our own. */
 void replica_peers_report_space(struct replica_peers *peers, bool short_of_space);
 bool replica_peers_short_of_space(const struct replica_peers *peers, uint64_t id);
+/* The same for a disk that hangs or is slow. */
+void replica_peers_report_disk(struct replica_peers *peers, bool faulty);
+bool replica_peers_disk_faulty(const struct replica_peers *peers, uint64_t id);
 
 /* Has a member said that another running process has our id? Then all links stay down. */
 bool replica_peers_id_taken(const struct replica_peers *peers);

@@ -136,6 +136,7 @@ struct peer_word {
     struct host client_host;
     bool draining;
     bool short_of_space;
+    bool disk_faulty;
     struct member_report report;
     uint64_t reported_ms; /* Loop time of its arrival; 0: there is none. */
 };
@@ -150,6 +151,7 @@ struct replica_peers {
     size_t words_next; /* The one to be overwritten next, when all are taken. */
     bool draining;     /* What we say of ourselves. */
     bool short_of_space;
+    bool disk_faulty;
     uv_tcp_t listener;
     uv_timer_t sweep;
     bool sweeping;

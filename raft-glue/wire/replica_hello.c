@@ -5,7 +5,7 @@
 
 enum { HELLO_MAGIC = 0x68514D52, ANSWER_MAGIC = 0x61514D52 };              // "RMQh", "RMQa"
 enum { HELLO_SIZE_ANY = 16, FLAG_DRAINING = 1, FLAG_SHORT_OF_SPACE = 16 }; // Of any version.
-enum { FLAG_NAMES = 2, FLAG_LINEAGE = 32, FLAG_BOUND = 64 };
+enum { FLAG_NAMES = 2, FLAG_LINEAGE = 32, FLAG_BOUND = 64, FLAG_DISK_FAULTY = 128 };
 
 const char *hello_answer_text(enum hello_answer answer)
 {
@@ -104,6 +104,7 @@ void hello_encode(const struct hello *hello, struct buf *out)
     le16_put(to + 12, (uint16_t)hello->kind);
     to[14] = hello->draining ? FLAG_DRAINING : 0;
     to[14] |= hello->short_of_space ? FLAG_SHORT_OF_SPACE : 0;
+    to[14] |= hello->disk_faulty ? FLAG_DISK_FAULTY : 0;
     to[15] = hello->feature_level > FEATURE_LEVEL_1 ? hello->feature_level : 0;
     le64_put(to + 16, hello->sender);
     le64_put(to + 24, hello->receiver);
@@ -158,6 +159,7 @@ enum status hello_decode(struct slice bytes, struct hello *hello, size_t *size)
     }
     hello->kind = (enum hello_kind)le16_get(bytes.data + 12);
     hello->short_of_space = (bytes.data[14] & FLAG_SHORT_OF_SPACE) != 0;
+    hello->disk_faulty = (bytes.data[14] & FLAG_DISK_FAULTY) != 0;
     hello->draining = (le16_get(bytes.data + 14) & FLAG_DRAINING) != 0;
     hello->feature_level = bytes.data[15] == 0 ? FEATURE_LEVEL_1 : bytes.data[15];
     hello->sender = le64_get(bytes.data + 16);

@@ -83,6 +83,7 @@ struct hello {
     enum hello_kind kind;
     bool draining;
     bool short_of_space;   /* Flag 16; feature level 1 ignores it. */
+    bool disk_faulty;      /* Flag 128, from feature level 6: its disk hangs or is slow. */
     uint8_t feature_level; /* Decoded: at least 1. */
     uint64_t sender;
     uint64_t receiver;
