@@ -295,6 +295,7 @@ void group_on_tick(uv_timer_t *timer)
     group_tls_tick(&host->tls, uv_now(&host->loop));
     group_look_at_disk(host, now);
     group_watch_faults(host, now);
+    group_succession_tick(host, now);
     group_look_at_fitness(host, now);
     group_look_at_copy(host);
     group_update_feature_level(host);

@@ -23,6 +23,7 @@ SETTINGS = {
     # Checkpoints often, so that they meet faults.
     "checkpointIntervalMs": 1000,
     "leaderBalanceDelayMs": 500,
+    "leaderProbationMaxMs": 2000,
     # Damage in complete segments is found within a second.
     "logScrubRate": 200,
     # The disks have simulated sizes, so the real one cannot trigger this.
@@ -58,6 +59,8 @@ class Links:
 
 class World(Cluster):
     """Nodes with the shim preloaded; every connection between two nodes goes through a proxy."""
+
+    probation = True
 
     def __init__(self, shim, history, nodes=3, groups=3, settings=None):
         super().__init__(nodes=nodes, groups=groups, settings={**SETTINGS, **(settings or {})})

@@ -49,10 +49,14 @@ def wait_for(what, condition, seconds=30.0):
 
 
 @functools.cache
+def settings_help(program):
+    return subprocess.run([program, "--settings"], capture_output=True, text=True,
+                          check=True).stdout
+
+
 def has_record(program):
     """Whether a broker program knows the cluster record. Earlier releases reject its settings."""
-    done = subprocess.run([program, "--settings"], capture_output=True, text=True, check=True)
-    return "metadataPortOffset" in done.stdout
+    return "metadataPortOffset" in settings_help(program)
 
 
 class Cluster:
@@ -60,6 +64,7 @@ class Cluster:
     `spare_groups` leaves ports for groups that are added later."""
 
     starting = ()  # Nodes that wait_ready() has yet to wait for.
+    probation = False  # Most tests kill leaders at will, and then expect them to lead again.
 
     def __init__(self, nodes=3, groups=3, nameservers=1, settings=None, spare_groups=0):
         self.directory = tempfile.mkdtemp(prefix="raftmq-test-")
@@ -126,6 +131,9 @@ class Cluster:
             raise servers.Crash("\n".join(faults))
 
     def _spawn(self, name, arguments, environment=None):
+        if (not self.probation and self.broker_program in arguments and
+                "leaderProbationMaxMs" in settings_help(self.broker_program)):
+            arguments = [*arguments, "--set", "leaderProbationMaxMs=0"]
         self.processes[name] = servers.Server(
             name, arguments, os.path.join(self.directory, f"{name}.log"), env=environment)
         self.servers.append(self.processes[name])

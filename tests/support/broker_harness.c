@@ -172,6 +172,11 @@ static uint64_t member_preferred(void *context)
     return ((struct harness_replica *)context)->preferred_id;
 }
 
+static uint64_t member_successor(void *context)
+{
+    return ((struct harness_replica *)context)->successor_id;
+}
+
 static size_t member_followers(void *context, uint64_t position, struct follower *to)
 {
     const struct harness_replica *replica = context;
@@ -387,7 +392,8 @@ static void replica_open(struct harness *harness, size_t id)
         .suspect = port_suspect,
         .members = {replica, member_change, member_rehearse, member_ready, member_preferred,
                     member_followers, member_hears_leader, member_client_host, member_belongs,
-                    member_recover, member_drain, member_spare, member_accept_loss, member_clocks},
+                    member_recover, member_drain, member_spare, member_accept_loss, member_clocks,
+                    .successor = member_successor},
         .storage = port_storage,
         .describe = port_describe,
         .leader_out = port_leader_out,

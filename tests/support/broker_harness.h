@@ -50,6 +50,7 @@ struct harness_replica {
     bool fresh;
     bool behind;                        /* It is always one committed entry behind. */
     struct storage_view storage;        /* What the port says, but for log_end. */
+    uint64_t successor_id;              /* Of a drained leader. */
     uint64_t preferred_id;              /* What the members port says, */
     bool peer_ready;                    /* and of all other members, */
     bool unready[HARNESS_REPLICAS_MAX]; /* of followers, too, by place. */

@@ -167,6 +167,10 @@
     FIXED(uint64_t, balance_delay_ms, "leaderBalanceDelayMs", CONFIG_MS, "1000", 0, HOUR_MS,       \
         "Time a group's preferred node must be healthy before leadership returns to it. 0: "       \
         "never.")                                                                                  \
+    FIXED(uint64_t, probation_max_ms,                                                              \
+        "leaderProbationMaxMs", CONFIG_MS, "3600000", 0, 24 * HOUR_MS,                             \
+        "Longest time that a node which failed repeatedly as leader must stay healthy before "     \
+        "leadership returns to it. 0: no such wait.")                                              \
     FIXED(uint64_t, disk_reserve_size,                                                             \
         "diskReserveSize", CONFIG_BYTES, "268435456", 0, 1024LL * 1024 * MIB,                      \
         "Free space reserved for transaction outcomes and Raft. Below it, sends are rejected.")    \

@@ -22,6 +22,17 @@ static void hand_over(struct balancer *balancer, uint64_t target)
     ports->transfer(ports->context, target, on_transferred, balancer);
 }
 
+static void hand_over_drained(struct balancer *balancer, uint64_t now)
+{
+    struct broker *broker = balancer->broker;
+    uint64_t successor = broker->ports->members.successor(broker->ports->members.context);
+    if (successor != 0) {
+        log_info(broker->log, "drained, handing leadership over", "member=%" PRIu64, successor);
+        balancer->drain_retry_ms = now + DRAIN_RETRY_MS;
+        hand_over(balancer, successor);
+    }
+}
+
 /* 0: never. The setting can turn balancing off, but not an operator's pin. */
 static uint64_t delay_ms(const struct broker *broker)
 {
@@ -54,9 +65,7 @@ void balancer_tick(struct balancer *balancer)
         return;
     }
     if (broker->draining && now >= balancer->drain_retry_ms) {
-        log_info(broker->log, "drained, handing leadership over", "%s", "");
-        balancer->drain_retry_ms = now + DRAIN_RETRY_MS;
-        hand_over(balancer, 0);
+        hand_over_drained(balancer, now);
         return;
     }
     if (broker->draining || !better_leader(broker, &preferred)) {

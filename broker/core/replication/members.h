@@ -43,7 +43,7 @@ struct member_ports {
     enum status (*rehearse)(void *context, uint64_t id, enum member_action action,
                             const char **why);
     /* Could this member take leadership over at once: a voter, connected, heard of, caught up, and
-     * not being drained? */
+     * neither being drained nor on probation? */
     bool (*ready)(void *context, uint64_t id);
     /* Who should lead when all are well; 0: nobody in particular. */
     uint64_t (*preferred)(void *context);
@@ -71,6 +71,8 @@ struct member_ports {
     void (*clocks)(void *context, struct peer_clocks *out);
     /* Fill `out`, which is zeroed. Of the leader. */
     void (*view)(void *context, struct member_sets *out);
+    /* The member that should take over from this drained leader; 0: none can now. */
+    uint64_t (*successor)(void *context);
 };
 
 #endif

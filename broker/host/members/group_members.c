@@ -225,35 +225,13 @@ static bool ready(void *context, uint64_t id)
     struct replica_view view;
     replica_host_view(host->replica, &view);
     const struct replica_member_view *member = find(&view, id);
-    return member != NULL && is_ready(host, member);
+    return member != NULL && is_ready(host, member) &&
+           probation_of(&host->membership.succession.probations, id).left_ms == 0;
 }
 
-uint64_t group_ready_member(const struct group_host *host)
+static uint64_t successor(void *context)
 {
-    struct replica_view view;
-    replica_host_view(host->replica, &view);
-    for (size_t i = 0; i < view.member_count; i++) {
-        const struct replica_member_view *member = &view.members[i];
-        if (member->id != host->settings->node_id && is_ready(host, member) &&
-            !topology_member_leaves(host->broker.topology, host->group->number, member->id)) {
-            return member->id;
-        }
-    }
-    return 0;
-}
-
-uint64_t group_crowded_member(const struct group_host *host)
-{
-    struct replica_view view;
-    replica_host_view(host->replica, &view);
-    for (size_t i = 0; i < view.member_count; i++) {
-        struct replica_member_view member = view.members[i];
-        member.draining = !member.short_of_space;
-        if (member.id != host->settings->node_id && is_ready(host, &member)) {
-            return member.id;
-        }
-    }
-    return 0;
+    return group_successor(context);
 }
 
 static uint64_t preferred(void *context)
@@ -333,6 +311,7 @@ static void drain(void *context, bool draining)
     struct group_host *host = context;
     ASSERT(host->broker.draining == draining);
     host->membership.drained = draining;
+    host->membership.succession.tries = (struct successor_tries){0};
     group_tell_drained(host);
 }
 
@@ -433,7 +412,7 @@ static void describe(void *context, struct member_sets *out)
 
 struct member_ports group_member_ports(struct group_host *host)
 {
-    return (struct member_ports){host,      change,       rehearse,    ready,   preferred,
-                                 followers, hears_leader, client_host, belongs, recover,
-                                 drain,     spare,        accept_loss, clocks,  describe};
+    return (struct member_ports){
+        host,    change,  rehearse, ready, preferred,   followers, hears_leader, client_host,
+        belongs, recover, drain,    spare, accept_loss, clocks,    describe,     successor};
 }

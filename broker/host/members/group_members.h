@@ -5,6 +5,7 @@
 #define BROKER_HOST_MEMBERS_GROUP_MEMBERS_H
 
 #include "broker/core/replication/members.h"
+#include "broker/host/members/group_succession.h"
 #include "broker/host/rules/elections.h"
 
 #include <uv.h>
@@ -17,6 +18,7 @@ struct group_membership {
     uint32_t proposed_level; /* The feature level that is being proposed; 0 if none. */
     bool drained;            /* An operator has drained this replica of leadership. */
     struct elections elections;
+    struct group_succession succession;
     char remark[128]; /* Why a change of the membership was rejected. */
     struct {
         uv_work_t work;
@@ -30,11 +32,6 @@ struct group_membership {
 
 /* The ports through which broker/core inspects and changes the group's members. */
 struct member_ports group_member_ports(struct group_host *host);
-/* Returns a member that could take over leadership at once, or 0. */
-uint64_t group_ready_member(const struct group_host *host);
-/* Returns a member that could take over leadership at once but whose disk is over
- * diskSpaceCleanForciblyRatio, or 0. */
-uint64_t group_crowded_member(const struct group_host *host);
 /* Call at the end of each tick. Notes the commit index, against which members are judged ready to
  * take over leadership. */
 void group_note_committed(struct group_host *host);
@@ -54,7 +51,7 @@ void group_forget_leader(struct group_host *host);
 /* Proposes the open batch at once. Call before leadership ends, so that one-way transaction commits
  * still reach the log. */
 void group_propose_now(struct group_host *host);
-/* Like replica_host_transfer(), but also records the reason for the election history. */
+/* Like group_succession_transfer(), but also records the reason for the election history. */
 void group_transfer(struct group_host *host, uint64_t target_id,
                     void (*done)(void *context, enum status status), void *context);
 

@@ -39,7 +39,7 @@ void group_transfer(struct group_host *host, uint64_t target_id,
 {
     group_propose_now(host);
     elections_intend(&host->membership.elections, why_transfer(host), clock_system());
-    replica_host_transfer(host->replica, target_id, done, context);
+    group_succession_transfer(host, target_id, done, context);
 }
 
 void group_observe_elections(struct group_host *host, uint64_t now)

@@ -99,7 +99,7 @@ static void put_node_addresses(struct json_writer *json, const struct node_view 
     json_end(json, '}');
 }
 
-static void put_members(struct json_writer *json, const struct broker *broker,
+static void put_members(struct json_writer *json, const struct group_host *host,
                         const struct replica_view *view)
 {
     json_key(json, "members");
@@ -109,7 +109,7 @@ static void put_members(struct json_writer *json, const struct broker *broker,
         json_begin(json, '{');
         json_member_int(json, "id", (int64_t)member->id);
         json_member_text(json, "membership", slice_text(membership_name(member->role)));
-        put_host(json, "clientAddr", client_host_of(broker, member));
+        put_host(json, "clientAddr", client_host_of(&host->broker, member));
         put_host(json, "raftAddr", member->raft_host);
         json_member_bool(json, "draining", member->draining);
         json_member_bool(json, "connected", member->connected);
@@ -118,6 +118,10 @@ static void put_members(struct json_writer *json, const struct broker *broker,
         json_member_int(json, "featureLevelSupported", member->feature_level);
         json_member_int(json, "matchIndex", (int64_t)member->match_index);
         json_member_int(json, "lastContactMsAgo", (int64_t)member->last_contact_ms_ago);
+        struct probation probation =
+            probation_of(&host->membership.succession.probations, member->id);
+        json_member_int(json, "relapses", probation.relapses);
+        json_member_int(json, "probationLeftMs", (int64_t)probation.left_ms);
         json_end(json, '}');
     }
     json_end(json, ']');
@@ -267,7 +271,7 @@ void group_describe(const struct broker *broker, const struct replica_host *repl
     if (broker->group->external_host.port != 0) {
         put_host(&json, "externalAddr", broker->group->external_host);
     }
-    put_members(&json, broker, &view);
+    put_members(&json, CONTAINER_OF(broker, struct group_host, broker), &view);
     put_counters(&json, broker);
     put_rounds(&json, CONTAINER_OF(broker, struct group_host, broker));
     claimer_describe(broker, &json);

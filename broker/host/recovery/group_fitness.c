@@ -7,6 +7,8 @@
  */
 #include "broker/host/group_internal.h"
 
+#include "broker/machine/state/feature.h"
+#include "common/base/feature_level.h"
 #include "common/base/limits.h"
 
 #include <inttypes.h>
@@ -27,11 +29,7 @@ static void on_handed_over(void *context, enum status status)
 
 static void hand_over(struct group_host *host, uint64_t now)
 {
-    uint64_t target = group_ready_member(host);
-    if (target == 0 && host->faults.disk.slow) {
-        // Such a member declines only to save space, and serves better than a slow leader.
-        target = group_crowded_member(host);
-    }
+    uint64_t target = group_successor(host);
     bool useless = host->broker.log_full || group_disk_hangs(host);
     if ((target == 0 && !useless) || host->fitness.handing_over ||
         now < host->fitness.hand_over_due_ms) {
@@ -58,11 +56,14 @@ void group_look_at_fitness(struct group_host *host, uint64_t now)
     struct replica_view view;
     replica_host_glance(host->replica, &view);
     look_at_lag(host, &view);
+    bool faulty = now < host->faults.disk.distrusted_until_ms || apply_gate_stalls(host);
+    host->fitness.disk_faulty = faulty;
+    replica_host_report_disk(host->replica,
+                             faulty && machine_feature_level(host->machine) >= FEATURE_LEVEL_6);
     // Any other leader would have to keep the same space for a relocation.
     bool full = host->broker.disk_full && !host->broker.keeps_space;
     bool unfit = host->fitness.lags || host->recovery != RECOVERY_NONE || view.damaged_frames > 0 ||
-                 now < host->faults.disk.distrusted_until_ms || host->rebuild.postponed || full ||
-                 host->pressure.declines || apply_gate_stalls(host);
+                 faulty || host->rebuild.postponed || full || host->pressure.declines;
     if (unfit != host->fitness.unfit) {
         host->fitness.unfit = unfit;
         group_tell_drained(host);

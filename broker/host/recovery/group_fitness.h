@@ -10,8 +10,9 @@ struct group_host;
 
 /* Zeroed when the replica opens. */
 struct fitness {
-    bool lags;  /* The replica has many entries left to apply. */
-    bool unfit; /* The replica declines leadership. */
+    bool lags;        /* The replica has many entries left to apply. */
+    bool unfit;       /* The replica declines leadership. */
+    bool disk_faulty; /* Its disk hangs or is slow, or did a moment ago. */
     bool handing_over;
     uint64_t hand_over_due_ms; /* Monotonic time of the next attempt to hand leadership over. */
 };

@@ -84,10 +84,13 @@ static void a_drained_leader_hands_over_at_once_and_again_until_it_works(void **
     expect_answer(pipe, 1, 0);
     assert_true(leader->draining);
     harness_advance(harness, 100);
-    assert_int_equal(leader->transferred_to, 0); // Whoever knows most.
+    assert_int_equal(leader->transferred_to, 99); // No member can take over.
+    leader->successor_id = 3;
+    harness_advance(harness, 100);
+    assert_int_equal(leader->transferred_to, 3);
     leader->transferred_to = 99;
     harness_advance(harness, 1000);
-    assert_int_equal(leader->transferred_to, 0);
+    assert_int_equal(leader->transferred_to, 3);
     harness_send(pipe, REQUEST_RAFTMQ_DRAIN, 2, 0, NO_BODY, "on", "false", NULL);
     expect_answer(pipe, 2, 0);
     assert_false(leader->draining);
