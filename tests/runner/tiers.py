@@ -51,11 +51,13 @@ SEEDS = {
         "sim/cluster_lineages": "lineages",
         "sim/cluster_names": "names",
         "sim/cluster_correct": "correct",
+        "sim/cluster_settling": "settling",
     },
     Tier.LONG: {
         "sim/cluster_repeats": "repeat --count 8",
         "sim/cluster_fresh": "fresh",
         "sim/cluster_mixed": "mixed",
+        "sim/cluster_settling_more": "settling --first 43 --count 420",
         # Their chaos lasts longer than that of mixed seeds.
         "sim/cluster_operations": "operations",
         "sim/cluster_mirror": "mirror",

@@ -12,6 +12,7 @@
     seeds.py mirror BINARY [--count N] [--first N]  a group that mirrors a source
     seeds.py lineages BINARY [--count N] [--first N]  disks and hosts that come and go
     seeds.py names BINARY [--count N] [--first N]   a topic that is deleted during outages
+    seeds.py settling BINARY [--count N] [--first N]   elections stop under constant faults
     seeds.py correct BINARY [--count N] [--first N]  applications that make no mistake
     seeds.py history BINARY [--count N] [--first N]  retention by topic, purges and tiering
     seeds.py archive BINARY [--count N] [--first N]  clusters with an archive
@@ -260,6 +261,10 @@ def names(options):
     return run_kind(options, ["--names"], 12, LEAST_OF_NAMES)
 
 
+def settling(options):
+    return run_kind(options, ["--settling"], 42, ["elections under constant faults"])
+
+
 def correct(options):
     return run_kind(options, ["--correct", "--light"], 12, LEAST_OF_CORRECT)
 
@@ -330,7 +335,7 @@ def main():
     modes = {"fresh": fresh, "mixed": mixed, "corpus": corpus, "repeat": repeat,
              "operations": operations, "large": large,
              "mirror": mirror, "archive": archive, "history": history, "lineages": lineages,
-             "names": names, "correct": correct, "long": long_run}
+             "names": names, "settling": settling, "correct": correct, "long": long_run}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("mode", choices=modes)

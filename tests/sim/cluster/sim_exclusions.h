@@ -19,8 +19,8 @@ enum sim_cause {
     SIM_HAS_SHORT_LOG,
     SIM_HAS_LOST_FILES,
     SIM_HAS_OPERATIONS,
-    SIM_HAS_SCRIPT, /* A mirror, lineages or names. */
-    SIM_HAS_STORY,  /* Lineages or names. */
+    SIM_HAS_SCRIPT, /* A mirror, lineages, names or settling. */
+    SIM_HAS_STORY,  /* Lineages, names or settling. */
     SIM_HAS_CORRECT,
     SIM_HAS_LMQS,
     SIM_HAS_LEVEL_2,

@@ -122,14 +122,7 @@ static bool stop_node(size_t node)
 static void set_drained(size_t node, bool on)
 {
     for (size_t i = 0; i < sim_group_count(); i++) {
-        struct broker *broker = sim_node_broker(node, i);
-        if (broker != NULL) {
-            const struct member_ports *members = &broker->ports->members;
-            sim_process_switch(sim_node_host(node)->process);
-            broker->draining = on; // As process_drain() does.
-            members->drain(members->context, on);
-            sim_process_switch(NULL);
-        }
+        sim_node_drain(node, i, on);
     }
 }
 

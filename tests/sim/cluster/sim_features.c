@@ -50,6 +50,7 @@ static const struct {
     {SIM_WITH(GLACIAL), SIM_WITH(AGENTS), "an agent has no slow time scale"},
     {SIM_WITH(OPERATIONS), SIM_WITH(LMQS), "unread LMQs may hold up a retirement"},
     {SIM_WITH(OPERATIONS), SIM_WITH(IDEMPOTENT), "a home of keys cannot be retired"},
+    {SIM_WITH(SETTLING), ~SIM_WITH(SETTLING), "its script has one fault, and needs level 6"},
 };
 
 const char *sim_feature_option(enum sim_feature feature)
@@ -81,10 +82,11 @@ uint32_t sim_features_draw(uint64_t seed, uint32_t given)
 {
     struct random random = {seed ^ UINT64_C(0x6D69786564)};
     uint32_t features = given;
+    const uint64_t count = SIM_FEATURE_SETTLING; // That one is never mixed.
     // Of two that exclude each other the earlier stays, so the first one differs by seed.
-    const uint64_t first = random_below(&random, SIM_FEATURES);
-    for (uint64_t i = 0; i < SIM_FEATURES; i++) {
-        const uint64_t at = (first + i) % SIM_FEATURES;
+    const uint64_t first = random_below(&random, count);
+    for (uint64_t i = 0; i < count; i++) {
+        const uint64_t at = (first + i) % count;
         const uint32_t more = features | UINT32_C(1) << at;
         if (random_below(&random, 100) < table[at].percent && sim_features_conflict(more) == NULL) {
             features = more;

@@ -8,6 +8,7 @@
  *               [--mirror]             a group mirrors a source, and takes its place
  *               [--lineages]           disks are replaced, majorities lost, and old hosts return
  *               [--names]              a topic is deleted and used again during outages
+ *               [--settling]           elections stop under a constant fault
  *               [--history]            topics have their own retention, and are purged
  *               [--archive]            the nodes have an archive, in a store with faults
  *               [--lmqs]               some messages also go to LMQs
@@ -120,6 +121,7 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("unsafe recoveries", r->lineages.recoveries)                                                 \
     X("returns of removed hosts", r->lineages.returns)                                             \
     X("messages found again", r->lineages.found)                                                   \
+    X("elections under constant faults", r->settling_elections)                                    \
     X("deferred deletions", r->names.deletions)                                                    \
     X("deferred creations", r->names.creations)                                                    \
     X("sends before a late deletion", r->names.unaware)                                            \

@@ -288,6 +288,7 @@ static enum status load(struct settings *settings, const struct node *node, size
     SET("checkpointSize=65536");
     SET("checkpointIntervalMs=%u", plan->checkpoint_ms);
     SET("leaderBalanceDelayMs=%u", plan->balance_ms);
+    SET("leaderProbationMaxMs=%" PRIu64, plan->probation_ms);
     SET("fileReservedTime=0");
     SET("fileReservedTimeMs=%" PRIu64, plan->retention_ms);
     SET("logSizeMax=%" PRIu64, plan->log_size_max);
@@ -562,6 +563,18 @@ int sim_group_leader(size_t group)
 const struct sim_deaths *sim_nodes_deaths(void)
 {
     return &cluster.deaths;
+}
+
+void sim_node_drain(size_t node, size_t group, bool on)
+{
+    struct broker *broker = sim_node_broker(node, group);
+    if (broker != NULL && broker->draining != on) {
+        const struct member_ports *members = &broker->ports->members;
+        sim_process_switch(sim_node_host(node)->process);
+        broker->draining = on; // As process_drain() does.
+        members->drain(members->context, on);
+        sim_process_switch(NULL);
+    }
 }
 
 /* ---- Nameservers ---- */

@@ -37,6 +37,8 @@ void sim_node_rest(size_t node, uint64_t us);
 void sim_nodes_spare(void);
 /* Ask it to stop in order. */
 void sim_node_stop(size_t node);
+/* Begins or ends the drain of one replica, if that runs. */
+void sim_node_drain(size_t node, size_t group, bool on);
 
 /* What the operator has changed in the settings of a node's clone. */
 enum sim_clone_edit {

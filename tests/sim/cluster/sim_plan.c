@@ -54,6 +54,7 @@ static void draw_settings(struct sim_plan *plan)
     plan->register_ms = between(1000, 3000);
     plan->leader_wait_ms = between(100, 1500);
     plan->balance_ms = likely(60) ? between(300, 2000) : 0;
+    plan->probation_ms = 5000; // Short enough to end during the chaos.
     plan->checkpoint_ms = between(100, 4000);
     plan->cache_size = (size_t)between(4, 128) * 1024;
     plan->sync_us = likely(70) ? between(200, 3000) : between(3000, 20000);
@@ -103,6 +104,7 @@ static void stretch(struct sim_plan *plan)
     plan->retention_ms *= scale;
     plan->register_ms = minute_ms;
     plan->balance_ms *= scale;
+    plan->probation_ms *= scale;
     plan->checkpoint_ms *= scale;
     plan->chaos_us *= scale;
     plan->trouble_us *= scale;
@@ -239,6 +241,17 @@ void sim_plan_draw_names(struct sim_plan *plan)
     plan->nodes = 6;
     plan->spares = 0;
     plan->groups = 2;
+}
+
+void sim_plan_draw_settling(struct sim_plan *plan)
+{
+    plan->settling = true;
+    plan->body_max = BODY_USUAL; // No disk begins crowded.
+    plan->spares = 0;
+    plan->balance_ms = between(300, 2000);
+    plan->probation_ms = 90000;
+    sim_exclude(plan, SIM_HAS_SCRIPT);
+    sim_exclude(plan, SIM_HAS_STORY);
 }
 
 void sim_plan_draw_history(struct sim_plan *plan)

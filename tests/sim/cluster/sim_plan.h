@@ -67,6 +67,7 @@ struct sim_plan {
     bool mirror;          /* The first group mirrors a source, and there are no other clients. */
     bool lineages;        /* Disks and hosts come and go, and there are no other clients. */
     bool names;           /* With `lineages`: the history is that of sim_names.h. */
+    bool settling;        /* The history is that of sim_settling.h. */
     bool archive;         /* The nodes have one, in the store of sim_objects.h. */
     bool history;         /* Topics change their retention, and are purged. */
     bool agents;          /* Most clients have one. */
@@ -109,6 +110,7 @@ struct sim_plan {
     uint32_t register_ms;
     uint32_t leader_wait_ms;
     uint32_t balance_ms; /* 0: leaders stay. */
+    uint64_t probation_ms;
     uint32_t checkpoint_ms;
     uint32_t body_max;           /* Bytes of a message. */
     uint64_t retention_ms;       /* 0: no limit by age. */
@@ -142,6 +144,8 @@ void sim_plan_draw_mirror(struct sim_plan *plan);
 void sim_plan_draw_lineages(struct sim_plan *plan);
 /* The same for sim_names.h. */
 void sim_plan_draw_names(struct sim_plan *plan);
+/* The same for sim_settling.h. */
+void sim_plan_draw_settling(struct sim_plan *plan);
 /* Add history to a drawn plan, after its other kinds. */
 void sim_plan_draw_history(struct sim_plan *plan);
 /* Give the busiest clients more rest. Their load is most of what a run costs. */

@@ -13,6 +13,7 @@
 #include "tests/sim/cluster/sim_order.h"
 #include "tests/sim/cluster/sim_policy.h"
 #include "tests/sim/cluster/sim_progress.h"
+#include "tests/sim/cluster/sim_settling.h"
 #include "tests/sim/cluster/sim_twins.h"
 #include "tests/sim/cluster/sim_users.h"
 #include "tests/sim/cluster/sim_watch.h"
@@ -229,6 +230,22 @@ static void run_clients(const struct sim_plan *plan, struct sim_result *result)
     wait_for(read_done, plan->scale, READ_MAX_US, "readable");
 }
 
+static void run_history(const struct sim_plan *plan, uint64_t seed, struct sim_result *result)
+{
+    if (plan->names) {
+        result->names = sim_names_run();
+        sim_objects_heal();
+    } else if (plan->settling) {
+        result->settling_elections = sim_settling_run(plan, seed);
+    } else if (plan->lineages) {
+        result->lineages = sim_lineages_run(plan);
+    } else if (plan->mirror) {
+        run_mirror(plan);
+    } else {
+        run_clients(plan, result);
+    }
+}
+
 static void draw_plan(struct sim_plan *plan, const struct sim_run_options *options)
 {
     const uint32_t features = options->features;
@@ -244,6 +261,9 @@ static void draw_plan(struct sim_plan *plan, const struct sim_run_options *optio
     }
     if (features & SIM_WITH(NAMES)) {
         sim_plan_draw_names(plan);
+    }
+    if (features & SIM_WITH(SETTLING)) {
+        sim_plan_draw_settling(plan);
     }
     plan->agents = features & SIM_WITH(AGENTS);
     plan->archive = features & SIM_WITH(ARCHIVE);
@@ -349,16 +369,7 @@ void sim_run(const struct sim_run_options *given, struct sim_result *result)
     sim_clients_open(&plan);
     sim_faults_open(&plan);
 
-    if (plan.names) {
-        result->names = sim_names_run();
-        sim_objects_heal();
-    } else if (plan.lineages) {
-        result->lineages = sim_lineages_run(&plan);
-    } else if (plan.mirror) {
-        run_mirror(&plan);
-    } else {
-        run_clients(&plan, result);
-    }
+    run_history(&plan, options->seed, result);
     wait_for(sim_backup_at_rest, plan.scale, REST_MAX_US, "backup");
     sim_backup_audit();
     stop_all(plan.scale);

@@ -47,6 +47,7 @@ struct sim_result {
     uint64_t stores_set_aside;
     uint64_t frames_repaired;
     uint64_t stores_fetched; /* Without the log. */
+    uint64_t settling_elections;
     uint64_t laggards;     /* Replicas that declined leadership because of what is to be applied. */
     uint64_t readers_sent; /* To followers, and */
     uint64_t readers_kept; /* by them. */

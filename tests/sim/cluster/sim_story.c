@@ -27,17 +27,14 @@ unsigned story_any_of(const struct node_set *nodes)
 
 static struct raftmq_response *call(struct raftmq_client *client, unsigned id, size_t group,
                                     int32_t code, const struct raftmq_property *fields,
-                                    size_t count, uint64_t number)
+                                    size_t count, struct slice body)
 {
     char address[32];
     struct raftmq_response *response = NULL;
     struct raftmq_error error;
     snprintf(address, sizeof address, "10.0.1.%u:%zu", id, SIM_CLIENT_PORT + (PORT_STEP * group));
-    uint8_t body[8];
-    le64_put(body, number);
-    return raftmq_invoke(client, address, code, fields, count, body,
-                         code == REQUEST_SEND_MESSAGE_V2 ? sizeof body : 0, TIMEOUT_MS, &response,
-                         &error) == RAFTMQ_OK
+    return raftmq_invoke(client, address, code, fields, count, body.data, body.size, TIMEOUT_MS,
+                         &response, &error) == RAFTMQ_OK
                ? response
                : NULL;
 }
@@ -46,16 +43,26 @@ struct raftmq_response *story_invoke(struct raftmq_client *client, unsigned id, 
                                      int32_t code, const struct raftmq_property *fields,
                                      size_t count)
 {
-    return call(client, id, group, code, fields, count, 0);
+    return call(client, id, group, code, fields, count, (struct slice){0});
 }
 
 bool story_send(struct raftmq_client *client, unsigned id, size_t group, uint64_t number)
 {
+    return story_send_padded(client, id, group, number, 0);
+}
+
+bool story_send_padded(struct raftmq_client *client, unsigned id, size_t group, uint64_t number,
+                       size_t padding)
+{
+    uint8_t body[sizeof number + STORY_PADDING_MAX] = {0};
+    ASSERT(padding <= STORY_PADDING_MAX);
+    le64_put(body, number);
     static const struct raftmq_property fields[] = {
         {"a", "shop"}, {"b", STORY_TOPIC}, {"c", "TBW102"}, {"d", "1"},
         {"e", "0"},    {"f", "0"},         {"g", "1"},      {"h", "0"}};
-    struct raftmq_response *response = call(client, id, group, REQUEST_SEND_MESSAGE_V2, fields,
-                                            sizeof fields / sizeof fields[0], number);
+    struct raftmq_response *response =
+        call(client, id, group, REQUEST_SEND_MESSAGE_V2, fields, sizeof fields / sizeof fields[0],
+             slice_of(body, sizeof number + padding));
     bool acknowledged = response != NULL && response->code == RESPONSE_SUCCESS;
     raftmq_response_free(response);
     return acknowledged;

@@ -8,7 +8,7 @@
 
 #define STORY_TOPIC "orders"
 
-enum { STORY_CLIENT_ADDRESS = 0x0A000501 };
+enum { STORY_CLIENT_ADDRESS = 0x0A000501, STORY_PADDING_MAX = 2048 };
 
 struct raftmq_client *story_client_new(void);
 /* NULL without a response. */
@@ -17,6 +17,9 @@ struct raftmq_response *story_invoke(struct raftmq_client *client, unsigned id, 
                                      size_t count);
 /* True if it is acknowledged. It creates the topic if need be. */
 bool story_send(struct raftmq_client *client, unsigned id, size_t group, uint64_t number);
+/* The same with a body that is `padding` bytes longer. */
+bool story_send_padded(struct raftmq_client *client, unsigned id, size_t group, uint64_t number,
+                       size_t padding);
 /* Reads all that the group retains, through these nodes. */
 void story_read(struct raftmq_client *client, const struct node_set *nodes, size_t group,
                 void (*found)(uint64_t number));

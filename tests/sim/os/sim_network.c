@@ -34,6 +34,7 @@ static struct {
     struct list mishaps;
     uint64_t next_id;
     bool cut[SIM_HOSTS_MAX][SIM_HOSTS_MAX];
+    size_t size_max[SIM_HOSTS_MAX][SIM_HOSTS_MAX];
     uint64_t extra_us[SIM_HOSTS_MAX];
 } network;
 
@@ -293,11 +294,18 @@ static void resend(struct sim_socket *socket)
     }
 }
 
+static bool next_is_too_large(const struct sim_socket *socket, const struct sim_host *to)
+{
+    size_t size_max = network.size_max[socket->host->index][to->index];
+    return size_max != 0 && CONTAINER_OF(socket->out.next, struct segment, link)->size > size_max;
+}
+
 static void on_deliver(struct sim_event *event)
 {
     struct sim_socket *socket = CONTAINER_OF(event, struct sim_socket, deliver);
     struct sim_host *to = sim_host_find(socket->remote.address);
-    if (to == NULL || !to->powered || network.cut[socket->host->index][to->index]) {
+    if (to == NULL || !to->powered || network.cut[socket->host->index][to->index] ||
+        next_is_too_large(socket, to)) {
         resend(socket);
         return;
     }
@@ -330,6 +338,11 @@ void sim_network_cut(const struct sim_host *from, const struct sim_host *to, boo
 bool sim_network_is_cut(const struct sim_host *from, const struct sim_host *to)
 {
     return network.cut[from->index][to->index];
+}
+
+void sim_network_limit(const struct sim_host *a, const struct sim_host *b, size_t size_max)
+{
+    network.size_max[a->index][b->index] = network.size_max[b->index][a->index] = size_max;
 }
 
 void sim_network_slow(const struct sim_host *host, uint64_t extra_us)

@@ -37,6 +37,8 @@ void sim_network_set(const struct sim_network_options *options);
 /* Nothing gets from one host to another. */
 void sim_network_cut(const struct sim_host *from, const struct sim_host *to, bool cut);
 bool sim_network_is_cut(const struct sim_host *from, const struct sim_host *to);
+/* Segments of more bytes are dropped between two hosts, as with a wrong MTU; 0: no limit. */
+void sim_network_limit(const struct sim_host *a, const struct sim_host *b, size_t size_max);
 /* All that leaves or reaches this host takes so much longer. */
 void sim_network_slow(const struct sim_host *host, uint64_t extra_us);
 /* All connections between two hosts break; how many there were. */
