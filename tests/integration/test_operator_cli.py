@@ -253,7 +253,8 @@ class Operator(unittest.TestCase):
         self.wait_healthy()
         said = self.admin("cluster restart -r 0 -c", "exit 7", expect=1)
         self.assertRegex(said, r"(?s)1 .* failed\n +2 .* not restarted.*status 7")
-        self.assertFalse(any(row.get("drained") for row in self.json("node list")))
+        wait_for("the leaders to hear that the drain has ended",
+                 lambda: not any(row.get("drained") for row in self.json("node list")))
         self.wait_healthy()
         command = ("python3 -c \"import socket; s = socket.socket(socket.AF_UNIX); "
                    f"s.connect('{path}'); s.send(b'$NODE $NODE_HOST'); s.recv(1)\"")
