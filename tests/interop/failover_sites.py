@@ -100,7 +100,8 @@ class Direct(Site):
 
     groups = ("broker-a", "broker-b", "broker-c")
     clients = REMOTING + GRPC
-    options = ("-scleanFileForciblyEnable=false",)
+    # Each fault should hit a leader, however often its host has failed.
+    options = ("-scleanFileForciblyEnable=false", "-sleaderProbationMaxMs=0")
     init_options = ()
 
     def start(self):
