@@ -60,8 +60,8 @@ def main():
                 *map(len, outcome.findings[client].values()), history.redelivered)
         for fault in outcome.faults if options.each else []:
             for client, pauses in fault.pauses.items():
-                print(fault.kind, client, *(f"{m}={pauses[m]:.1f}" for m in MEASURES if m in pauses),
-                      file=sys.stderr)
+                cells = (f"{each}={pauses[each]:.1f}" for each in MEASURES if each in pauses)
+                print(fault.kind, client, *cells, file=sys.stderr)
         print(f"Stored twice, and not by a retry in a fault: {outcome.doubled()}", file=sys.stderr)
         for (client, kind), (_, examples) in outcome.found().items():
             print(f"{client}, {kind}: {'; '.join(examples)[:300]}", file=sys.stderr)

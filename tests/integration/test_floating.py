@@ -19,7 +19,7 @@ SEND, PULL, ROUTE, PULL_NOT_FOUND = 310, 11, 105, 19
 
 
 class Site(unittest.TestCase):
-    options = ("-sfloatingMoveDelayMs=3000",)
+    options = ("-sfloatingMoveDelayMs=3000", "-sleaderProbationMaxMs=0")
 
     def start(self, addresses=()):
         self.network = self.enterContext(Network())
