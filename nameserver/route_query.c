@@ -73,12 +73,22 @@ static void name_acting_master(const struct route_table *table, const struct bro
     data->addresses[0] = (struct broker_address){0, text};
 }
 
+/* `data` has room for one more address. If a follower has the floating one, the leader stays
+ * listed, so that its consumers' heartbeats do not all depend on other nodes. */
 static void name_floating_address(const struct broker *broker, struct broker_data *data)
 {
+    enum { ABOVE_NODE_IDS = 256 };
+    const struct address *first = CONTAINER_OF(broker->addresses.next, struct address, in_broker);
     struct slice floating = route_floating(broker);
-    if (floating.size > 0 && data->addresses[0].id == 0) {
-        data->addresses[0].address = floating;
+    if (floating.size == 0 || data->addresses[0].id != 0) {
+        return;
     }
+    if ((first->id != 0 || first->floating.size == 0) &&
+        data->addresses[data->address_count - 1].id < ABOVE_NODE_IDS) {
+        data->addresses[data->address_count++] =
+            (struct broker_address){ABOVE_NODE_IDS, data->addresses[0].address};
+    }
+    data->addresses[0].address = floating;
 }
 
 static bool is_served(const struct topic *topic)
@@ -148,7 +158,7 @@ static struct broker_data broker_data_of(const struct broker *broker, enum route
     struct broker_data data = {
         .cluster = name_slice(&broker->cluster),
         .name = name_slice(&broker->name),
-        .addresses = arena_array(arena, broker->address_count + 1, sizeof *data.addresses),
+        .addresses = arena_array(arena, broker->address_count + 2, sizeof *data.addresses),
     };
     LIST_FOREACH(at, &broker->addresses)
     {

@@ -690,6 +690,9 @@ static void routes_name_a_floating_address_while_a_replica_offers_it(void **stat
     offer(table, "n1:1", 0, 1, "");
     offer(table, "n2:1", 2, 1, "x:1");
     assert_true(sends_to(table, VIEW_STABLE, "x:1") && sends_to(table, VIEW_EXTERNAL, "n1:1"));
+    struct slice route;
+    assert_true(route_table_route(table, VIEW_STABLE, S("T"), (struct slice){0}, &route));
+    assert_true(contains(route, "\"256\":\"n1:1\""));
     offer(table, "n1:1", 0, 1, "y:1");
     assert_true(sends_to(table, VIEW_STABLE, "y:1"));
     offer(table, "n1:1", 0, 1, "");
