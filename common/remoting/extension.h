@@ -80,6 +80,9 @@ enum { WITHDRAW_GRACE_MAX_S = 86400 };
 
 /* On UPDATE_CONSUMER_OFFSET: the offset is a progress report and never lowers the stored one. */
 #define FIELD_PROGRESS "rmqProgress"
+/* On a relayed QUERY_CONSUMER_OFFSET, from feature level 6: it asks nothing, and says that the
+ * client consumes this queue at a follower. */
+#define FIELD_OWNS_QUEUE "rmqOwns"
 /* On a broadcasting consumer's pull: a number that tells its file from others on its host. */
 #define FIELD_OFFSETS_FILE "rmqOffsetsFile"
 /* In a rejection of REQUEST_RAFTMQ_STATUS: why the replica is not open. */

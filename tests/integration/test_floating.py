@@ -87,6 +87,25 @@ class Site(unittest.TestCase):
 
 
 class OneAddress(Site):
+    def check_that_all_leaders_know_a_consumer(self):
+        brokers = [self.connect(f"{FIRST}:{port}") for port in (10911, 10921, 10931)]
+
+        def owns_all():
+            for broker in brokers:
+                broker.invoke("HEART_BEAT", {}, {"clientID": "reader", "consumerDataSet": [{
+                    "groupName": "R", "consumeType": "CONSUME_PASSIVELY",
+                    "messageModel": "CLUSTERING",
+                    "subscriptionDataSet": [{"topic": "T", "subString": "*"}]}]})
+                broker.invoke("UPDATE_CONSUMER_OFFSET", {
+                    "consumerGroup": "R", "topic": "T", "queueId": "0", "commitOffset": "0"})
+            described = self.client.cli("group", "describe", "R", "-ojson")
+            return described.count('"owner": "reader"') == len(brokers)
+
+        wait_for("an owner of each queue", owns_all)
+        for broker in brokers:
+            broker.close()
+        self.client.cli("group", "delete", "R", "--yes")
+
     def test_it_leaves_a_host_that_cannot_serve(self):
         self.start([FIRST])
         self.start_keepalived()
@@ -95,6 +114,7 @@ class OneAddress(Site):
                          rf"broker-c +{FIRST} +\d +{node.name} +held")
         self.client.run(*http_probe(f"{FIRST}:10915", "/"))
         self.connect(f"{FIRST}:8081").close()
+        self.check_that_all_leaders_know_a_consumer()
 
         self.brokers[node].kill()
         successor = self.holder(but=node)

@@ -23,6 +23,13 @@ static inline bool group_settings_proxied(const struct group_settings *group)
     return group->stable_host.port != 0 || group->external_host.port != 0;
 }
 
+/* Whether one address can lead a client to any node of the group. */
+static inline bool clients_change_nodes(const struct settings *settings,
+                                        const struct group_settings *group)
+{
+    return group_settings_proxied(group) || settings->floating.count > 0;
+}
+
 /* Take the next name out of what is left of the text of `groups`: of every group, also of those
  * without a replica on this node. False: there is none. */
 bool settings_next_group(struct slice *rest, struct slice *name);

@@ -3,11 +3,13 @@
  * Asked of the leader: a consumer that takes a queue over must see the last commit.
  * Source: ConsumerManageProcessor, AdminBrokerProcessor. */
 #include "broker/core/broker.h"
+#include "broker/core/config/settings_addresses.h"
 #include "broker/core/consume/offset_commit.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/queue_start.h"
 #include "broker/core/positions/reverts.h"
 #include "broker/core/read/read_index.h"
+#include "broker/core/replication/relay.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/consumers/readers.h"
@@ -84,6 +86,15 @@ enum status process_query_offset(struct broker *broker, struct request *request)
     struct place_header place;
     int64_t offset = 0;
     enum status status = place_decode(request, true, &place);
+    if (status == STATUS_OK &&
+        command_find(request->command, FIELD_OWNS_QUEUE, &(struct slice){0})) {
+        if (channel_consumes_in(request->channel, place.group) != NULL) {
+            queue_owner_note(&broker->traffic, place.group,
+                             machine_queue_find(broker->machine, place.topic, place.queue_id),
+                             request->channel->id);
+        }
+        return STATUS_OK;
+    }
     if (status != STATUS_OK) {
         return status;
     }
@@ -119,6 +130,30 @@ static bool is_from_push_consumer(const struct request *request, struct slice gr
 {
     const struct client_group *joined = channel_consumes_in(request->channel, group);
     return joined != NULL && joined->consume_type != CONSUME_ACTIVELY;
+}
+
+/* Behind a shared address, a consumer can stay at a follower for good. The leader, which shows each
+ * queue's owner, would then report that nobody reads the queue. */
+static void report_owner(struct broker *broker, const struct request *request,
+                         const struct place_header *place)
+{
+    struct command note;
+    struct slice queue;
+    if (broker_leads(broker) || request->channel->via != NULL || broker->state.leader_id == 0 ||
+        !clients_change_nodes(broker->settings, broker->group) || relay_congested(broker->relay) ||
+        machine_feature_level(broker->machine) < FEATURE_LEVEL_6 ||
+        !command_find(request->command, "queueId", &queue)) {
+        return;
+    }
+    command_init_request(&note, REQUEST_QUERY_CONSUMER_OFFSET, 0);
+    note.flag = COMMAND_FLAG_ONEWAY;
+    command_add(&note, "consumerGroup", place->group);
+    command_add(&note, "topic", place->topic);
+    command_add(&note, "queueId", queue);
+    command_add(&note, FIELD_OWNS_QUEUE, slice_text("true"));
+    const struct request copy = {
+        .command = &note, .channel = request->channel, .to = {.channel_id = request->channel->id}};
+    (void)relay_request(broker->relay, &copy, RELAY_COPY); // The next commit repeats it.
 }
 
 enum status process_update_offset(struct broker *broker, struct request *request)
@@ -163,6 +198,7 @@ enum status process_update_offset(struct broker *broker, struct request *request
         queue_owner_note(&broker->traffic, place.group,
                          machine_queue_find(broker->machine, place.topic, place.queue_id),
                          request->channel->id);
+        report_owner(broker, request, &place);
     }
     commit.group = place.group;
     commit.topic = place.topic;

@@ -109,8 +109,8 @@ enum status pull_find_filter(struct broker *broker, struct request *request,
     // Serve a tag consumer that has sent no heartbeat here, because a load balancer can move it to
     // this node up to 30 s before its next heartbeat.
     // A floating address can do the same.
-    bool moved = group_settings_proxied(broker->group) || broker->settings->floating.count > 0;
-    if (members == NULL && moved && group->consume_broadcast_enable && by_tags) {
+    if (members == NULL && clients_change_nodes(broker->settings, broker->group) &&
+        group->consume_broadcast_enable && by_tags) {
         return match_all_tags(broker, filter);
     }
     if (members == NULL) {
