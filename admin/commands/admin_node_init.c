@@ -223,6 +223,11 @@ static enum cli_exit write_files(struct cli *cli, struct joiner *joiner, json_in
         }
     }
     bool floats = model_value(joiner, "floatingAddresses", &text)[0] != '\0';
+    if (floats && strchr(buf_text(&text), '@') == NULL) {
+        cli_fail(cli, CLI_OK,
+                 "one floating address protects only hosts that run every broker group; before a "
+                 "rebalance, list GROUP@ADDRESS for each group in floatingAddresses");
+    }
     buf_close(&path);
     buf_close(&text);
     if (code == CLI_OK && !cli->json) {

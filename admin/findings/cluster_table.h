@@ -159,8 +159,14 @@
       "not "                                                                                       \
       "carry a moved address, as in most clouds, stop keepalived and remove floatingAddresses.")   \
     X(FLOATING_MISSING, "floating-missing", WARNING, "floating",                                   \
-      "floatingAddresses has no address for {groups}",                                             \
-      "Add GROUP@ADDRESS to that setting on every node, and restart the nodes in turn.")           \
+      "floatingAddresses={setting} has no address for {groups}",                                   \
+      "Correct the name or add GROUP@ADDRESS on every node. Then restart the nodes in turn, and "  \
+      "write keepalived's configuration again.")                                                   \
+    X(FLOATING_TOO_FEW, "floating-too-few", WARNING, "floating",                                   \
+      "all broker groups share the floating address {address}, but some do not run on {hosts}; "   \
+      "their clients can stall after a failure",                                                   \
+      "List GROUP@ADDRESS for each broker group in floatingAddresses on every node. Then restart " \
+      "the nodes in turn, and write keepalived's configuration again.")                            \
     X(KEEPALIVED_UNREADY, "keepalived-unready", PROBLEM, "floating",                               \
       "keepalived [does not check the node on {absent}][lacks a node or a floating address in "    \
       "its "                                                                                       \

@@ -74,6 +74,11 @@ void floating_findings(const json_t *groups, json_t *findings)
     SIGHTING_FOREACH(at, groups)
     {
         judge_keepalived(&at, findings);
+        if (json_member_number(json_object_get(at.report, "floating"), "absentGroups") > 0) {
+            const char *address = reported(&at, "address");
+            finding_add(findings, FINDING_FLOATING_TOO_FEW, address,
+                        json_pack("{s:s, s:[s]}", "address", address, "hosts", at.host));
+        }
         // Without a leader, no host may hold the address.
         if (at.row != group_leader_row(at.group)) {
             continue;
@@ -81,7 +86,8 @@ void floating_findings(const json_t *groups, json_t *findings)
         json_t *holders = floating_holders(groups, at.group);
         judge_holders(holders, findings);
         if (json_array_size(holders) == 0 && json_object_get(at.report, "floating") != NULL) {
-            finding_on_group(findings, FINDING_FLOATING_MISSING, at.name, json_object());
+            finding_on_group(findings, FINDING_FLOATING_MISSING, at.name,
+                             json_pack("{s:s}", "setting", reported(&at, "setting")));
         }
         json_decref(holders);
     }

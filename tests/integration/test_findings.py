@@ -42,7 +42,7 @@ ELSEWHERE = {
     "history-unreadable": "test_history", "node-id-taken": "test_clones",
     "floating-unheld": "test_floating", "floating-contested": "test_floating",
     "floating-unreachable": "test_floating", "floating-missing": "test_floating",
-    "keepalived-unready": "test_floating",
+    "keepalived-unready": "test_floating", "floating-too-few": "test_floating",
 }
 lose_tail = LostTail.lose_tail
 del LostTail  # Its tests are not this module's.

@@ -222,6 +222,9 @@ class AddressPerGroup(Site):
         self.client.cli("leader", "transfer", "--undo")
         self.client.cli("broker-group", "add", "broker-d", "--yes")
         self.expect("floating-missing", says="broker-d")
+        self.restart(new, f"floatingAddresses={FIRST}")
+        wait_for("a warning", lambda: "floating-too-few" in self.client.attempt(
+            "raftmq", "doctor", "-n", self.network.namesrv).stdout)
 
 
 class Configuration(unittest.TestCase):

@@ -3,26 +3,15 @@
 #include "broker/core/config/settings_addresses.h"
 #include "broker/host/group_feed.h"
 
-/* For an address of the whole cluster, the better host is one that runs every broker group. */
-static void compare_hosts(const struct topology *topology, struct holding_facts *facts)
+static unsigned count_absent(const struct topology *topology, uint64_t node_id)
 {
-    unsigned groups = 0;
-    unsigned hosted[NODE_ID_MAX + 1] = {0};
+    unsigned absent = 0;
     for (size_t i = 0; i < topology->group_count; i++) {
         const struct topology_group *group = &topology->groups[i];
-        if (group->number != METADATA_NUMBER && group_state_is_listed(group->state) &&
-            node_set_count(&group->replicas) > 0) {
-            groups++;
-            NODE_SET_FOREACH(id, &group->replicas)
-            {
-                hosted[id]++;
-            }
-        }
+        absent += group->number != METADATA_NUMBER && group_state_is_listed(group->state) &&
+                  node_set_count(&group->replicas) > 0 && !node_set_has(&group->replicas, node_id);
     }
-    facts->absent = groups - hosted[facts->node_id];
-    for (unsigned id = 1; id <= NODE_ID_MAX && facts->absent > 0; id++) {
-        facts->better_host = hosted[id] == groups ? id : facts->better_host;
-    }
+    return absent;
 }
 
 struct holding_facts floating_facts(const struct settings *settings, const struct node_view *view,
@@ -48,11 +37,11 @@ struct holding_facts floating_facts(const struct settings *settings, const struc
         facts.drained |= standing->drained;
         if (owner->size > 0) {
             facts.leads = standing->leads;
-            facts.better_host = facts.leads ? 0 : standing->term;
+            facts.leader_term = facts.leads ? 0 : standing->term;
         }
     }
     if (owner->size == 0 && view->topology != NULL) {
-        compare_hosts(view->topology, &facts);
+        facts.absent = count_absent(view->topology, settings->node_id);
     }
     return facts;
 }

@@ -3,6 +3,7 @@
 #include "broker/core/channel/consumer_nudges.h"
 #include "broker/host/floating/floating_facts.h"
 #include "broker/host/group_internal.h"
+#include "common/base/config.h"
 
 enum { LINK_FAILURES_MAX = 3, SILENCE_REMEMBERED_MS = 10000 };
 
@@ -86,5 +87,12 @@ void group_floating_describe(const struct group_host *host, struct json_writer *
     json_member_text(json, "state", slice_text(holding_state_name(group_floating_state(host))));
     json_member_text(json, "keepalived",
                      slice_text(keepalived[host->signals->floating.keepalived]));
+    if (own >= 0) {
+        json_member_int(json, "absentGroups",
+                        floating_facts(host->settings, host->view, (size_t)own, 0).absent);
+    } else {
+        json_member_text(json, "setting",
+                         slice_text(config_text(host->settings->config, "floatingAddresses")));
+    }
     json_end(json, '}');
 }

@@ -15,7 +15,7 @@ static enum holding_state next_state(const struct holding *holding,
                                      const struct holding_facts *facts, uint64_t now_ms)
 {
     uint64_t age_ms = now_ms - holding->since_ms;
-    bool leaves = facts->drained || (facts->better_host != 0 && now_ms >= holding->move_due_ms);
+    bool leaves = facts->drained || (facts->leader_term != 0 && now_ms >= holding->move_due_ms);
     if (!facts->held) {
         return HOLDING_FREE;
     }
@@ -47,8 +47,8 @@ static enum holding_state next_state(const struct holding *holding,
 
 void holding_step(struct holding *holding, const struct holding_facts *facts, uint64_t now_ms)
 {
-    if (facts->better_host != holding->better_host) {
-        holding->better_host = facts->better_host;
+    if (facts->leader_term != holding->leader_term) {
+        holding->leader_term = facts->leader_term;
         holding->move_due_ms = now_ms + HOLDING_SETTLE_MS;
     }
     enum holding_state next = next_state(holding, facts, now_ms);
@@ -61,7 +61,8 @@ void holding_step(struct holding *holding, const struct holding_facts *facts, ui
             holding->move_due_ms = now_ms + HOLDING_SETTLE_MS;
         }
     }
-    // The better host may run no keepalived. The others must not pass the address around for ever.
+    // The leader's host may run no keepalived. The others must not pass the address around for
+    // ever.
     if (holding->state == HOLDING_LEAVING && next == HOLDING_CLOSING) {
         holding->move_due_ms = now_ms + HOLDING_RETRY_MS;
     }

@@ -33,9 +33,8 @@ enum {
 struct holding_facts {
     uint64_t node_id;
     uint64_t move_delay_ms;
-    /* Changes whenever a better host may have appeared, such as the group's leader; 0: there is
-     * none. */
-    uint64_t better_host;
+    /* The term of another host's leader that the address should follow; 0: there is none. */
+    uint64_t leader_term;
     unsigned serving; /* Its replicas that can serve clients, */
     unsigned failing; /* those that cannot, */
     unsigned absent;  /* and the groups that have no replica here. */
@@ -50,8 +49,8 @@ struct holding {
     enum holding_state state;
     uint64_t since_ms; /* When `state` began. */
     uint64_t held_ms;  /* When the address arrived. */
-    uint64_t better_host;
-    uint64_t move_due_ms; /* When to make way for better_host. */
+    uint64_t leader_term;
+    uint64_t move_due_ms; /* When to make way for that leader. */
 };
 
 void holding_step(struct holding *holding, const struct holding_facts *facts, uint64_t now_ms);

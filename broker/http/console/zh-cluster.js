@@ -123,8 +123,11 @@ export const CLUSTER_FINDINGS = {
     "{host} 持有浮动地址，但从这里无法通过 {addresses} 访问",
     "开放这些端口，并确认没有其他机器使用该地址。如果网络不支持地址漂移（多数云平台如此），请停止 keepalived 并删除 floatingAddresses。"],
   "floating-missing": [
-    "floatingAddresses 中没有 {groups} 的地址",
-    "在每个节点的该配置项中添加 GROUP@ADDRESS，然后依次重启节点。"],
+    "floatingAddresses={setting} 中没有 {groups} 的地址",
+    "在每个节点上更正名称或添加 GROUP@ADDRESS。然后依次重启节点，并重新生成 keepalived 的配置。"],
+  "floating-too-few": [
+    "所有 Broker 组共用浮动地址 {address}，但其中一些组不在 {hosts} 上运行；发生故障后，这些组的客户端可能停顿",
+    "在每个节点的 floatingAddresses 中为每个 Broker 组列出 GROUP@ADDRESS。然后依次重启节点，并重新生成 keepalived 的配置。"],
   "keepalived-unready": [
     "keepalived [没有检查 {absent} 上的节点][在 {outdated} 上的配置缺少节点或浮动地址]",
     "在这些主机上运行 `sudo raftmq-broker -c /etc/raftmq/broker.conf --write-keepalived` 和 `sudo systemctl reload-or-restart keepalived`。"],

@@ -66,7 +66,7 @@ static void one_address_stands_for_all_groups(void **state)
     assert_ptr_equal(view->plan.replicas[0].group.client_bind.name, HOST_ANY);
     struct holding_facts facts = floating_facts(&settings, view, 0, NOW);
     assert_true(facts.serving == 2 && facts.failing == 1 && facts.absent == 1);
-    assert_int_equal(facts.better_host, 2);
+    assert_int_equal(facts.leader_term, 0);
     assert_int_equal(floating_facts(&settings, view, 0, NOW + 1).serving, 0);
     node_view_release(view);
     settings_close(&settings);
@@ -81,7 +81,7 @@ static void a_group_borrows_only_an_address_that_stays_on_its_hosts(void **state
     assert_int_equal(floating_choose(&settings, view, y, 0xD), X);
     assert_int_equal(floating_choose(&settings, view, y, 0xC), 0);
     struct holding_facts facts = floating_facts(&settings, view, 1, NOW);
-    assert_true(facts.serving == 1 && facts.failing == 0 && facts.better_host == 7);
+    assert_true(facts.serving == 1 && facts.failing == 0 && facts.leader_term == 7);
     assert_int_equal(floating_facts(&settings, view, 3, NOW).serving, 0);
     node_view_release(view);
     settings_close(&settings);

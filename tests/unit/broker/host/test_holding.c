@@ -63,7 +63,7 @@ static void elect(int leader)
     site.term++;
     for (int i = 0; i < HOSTS; i++) {
         site.facts[i].leads = i == leader;
-        site.facts[i].better_host = i == leader ? 0 : site.term;
+        site.facts[i].leader_term = i == leader ? 0 : site.term;
     }
 }
 
