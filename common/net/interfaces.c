@@ -34,3 +34,20 @@ bool interfaces_read(struct interfaces *out)
     freeifaddrs(all);
     return true;
 }
+
+bool interfaces_use_gateway(uint32_t address)
+{
+    char wanted[9];
+    char gateway[9];
+    bool found = false;
+    FILE *routes = fopen("/proc/net/route", "re");
+    if (routes == NULL) {
+        return false;
+    }
+    snprintf(wanted, sizeof wanted, "%08X", htonl(address));
+    while (!found && fscanf(routes, "%*s %*s %8s%*[^\n]", gateway) == 1) {
+        found = strcmp(gateway, wanted) == 0;
+    }
+    (void)fclose(routes);
+    return found;
+}

@@ -24,4 +24,7 @@ struct interfaces {
 /* Returns false, with nothing to free, if the kernel cannot be asked. */
 WARN_UNUSED bool interfaces_read(struct interfaces *out);
 
+/* Whether a route of this host has `address` as its gateway. False if that cannot be read. */
+bool interfaces_use_gateway(uint32_t address);
+
 #endif

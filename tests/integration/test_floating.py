@@ -246,6 +246,7 @@ class Configuration(unittest.TestCase):
             network.publish("mq3", "10.77.0.23")
             rejects(f"{host.address}/24 on eth0", "-sfloatingAddresses=10.78.0.9")
             rejects("as its own", f"-sfloatingAddresses={host.address}")
+            rejects("gateway", "-sfloatingAddresses=10.77.0.1")
             rejects("is not set", "-sfloatingAddresses=")
             host.run(*keepalived.writer())
             host.run("keepalived", "--config-test")

@@ -58,6 +58,10 @@ static bool find_interface(struct site *site)
             buf_printf(site->error,
                        "the floating address %s is outside the hosts' subnet; this host has %s",
                        list->items[i].text, buf_text(&subnets));
+        } else if (interfaces_use_gateway(list->items[i].address)) {
+            fits = false;
+            buf_printf(site->error, "%s is this host's gateway; choose an unused floating address",
+                       list->items[i].text);
         }
     }
     buf_close(&subnets);
