@@ -105,6 +105,11 @@
     X(LEADER_PINNED, "leader-pinned", NOTE, "leader",                                              \
       "{groups}: leadership is pinned to node {node}[, which does not lead now{elsewhere}]",       \
       "`raftmq leader transfer {groups} --undo` ends that.")                                       \
+    X(NODE_ON_PROBATION, "node-on-probation", NOTE, "leader",                                      \
+      "node {node} has failed repeatedly as leader of {group}, and must stay healthy for another " \
+      "{leftMs} before it leads again",                                                            \
+      "Check its host and network. After a repair, `raftmq leader transfer {group} -m {node} "     \
+      "--temporary` ends the wait.")                                                               \
     X(FREQUENT_ELECTIONS, "frequent-elections", WARNING, "leader",                                 \
       "the leader of {groups} timed out at least {count} times within 15 minutes",                 \
       "Relieve the starved host or network, or raise electionTimeoutMs.")                          \
@@ -311,6 +316,8 @@
     X(DISK_FULL, RETENTION_BLOCKED, "node")                                                        \
     X(TWO_VOTERS, UNDER_REPLICATED, "groups")                                                      \
     X(BACKUP_BEHIND, ARCHIVE_FAILING, "groups")                                                    \
+    X(NODE_ON_PROBATION, NODE_DOWN, "node")                                                        \
+    X(NODE_ON_PROBATION, LINK_DOWN, "node")                                                        \
     X(FLOATING_UNHELD, ADDRESS_UNREACHABLE, "groups")                                              \
     X(ROUTE_UNREACHABLE, FLOATING_UNREACHABLE, "addresses")                                        \
     X(ROUTE_UNREACHABLE, NODE_DOWN, "addresses")                                                   \

@@ -168,6 +168,20 @@ static void add_counted(json_t *findings, enum finding_code code, const char *gr
     }
 }
 
+/* Only the intended leader's probation shows to an operator. A node that is away has another
+ * finding. */
+static void judge_probation(const char *group, const json_t *report, json_t *findings)
+{
+    json_int_t node = json_member_number(report, "intendedLeader");
+    const json_t *member = report_member(report, node);
+    json_int_t left_ms = json_member_number(member, "probationLeftMs");
+    if (left_ms > 0 && says(member, "connected")) {
+        finding_add(findings, FINDING_NODE_ON_PROBATION, group,
+                    json_pack("{s:I, s:s, s:[s], s:I}", "node", node, "group", group, "groups",
+                              group, "leftMs", left_ms));
+    }
+}
+
 static void judge_leader(const json_t *group, const json_t *leader, json_t *findings)
 {
     const json_t *report = replica_report(leader);
@@ -202,6 +216,7 @@ static void judge_leader(const json_t *group, const json_t *leader, json_t *find
     add_counted(findings, FINDING_COMMITS_HALTED, name, json_member_number(report, "claimsHalted"));
     add_counted(findings, FINDING_FREQUENT_ELECTIONS, name,
                 timeouts > ELECTIONS_USUAL ? timeouts : 0);
+    judge_probation(name, report, findings);
     judge_archive(name, json_object_get(report, "archive"), findings);
 }
 

@@ -43,6 +43,7 @@ ELSEWHERE = {
     "floating-unheld": "test_floating", "floating-contested": "test_floating",
     "floating-unreachable": "test_floating", "floating-missing": "test_floating",
     "keepalived-unready": "test_floating", "floating-too-few": "test_floating",
+    "node-on-probation": "test_probation",
 }
 lose_tail = LostTail.lose_tail
 del LostTail  # Its tests are not this module's.

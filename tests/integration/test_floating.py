@@ -271,7 +271,7 @@ class LoadBalancer(Site):
             session.invoke(SEND, send_fields("T", 0, {}), b"after")
 
         self.client.cli("leader", "transfer", "--undo")
-        self.expect()
+        self.client.wait_healthy()
         Path(self.network.directory, "mq3/cluster.key").write_text("f" * 64 + "\n")
         self.restart(self.nodes[2])
         wait_for("its readiness", lambda: "broker-c: cut off" in self.nodes[2].attempt(

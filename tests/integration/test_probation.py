@@ -74,6 +74,14 @@ class SickProcess(unittest.TestCase):
         cluster = self.cluster
         self.check_repeated(self.crash, 8)
         wait_for("a healthy status", self.status_is_ok)
+
+        def explained():
+            if "node-on-probation" in cluster.cli("cluster", "status", expect=None):
+                return True
+            self.crash()  # An election has ended the probation.
+            return self.wait_verdict()
+
+        wait_for("a finding", explained, 60)
         for node in "2", "3":
             cluster.cli_when_well("node", "drain", node)
             cluster.cli("node", "drain", node, "--undo")

@@ -80,6 +80,9 @@ export const CLUSTER_FINDINGS = {
   "leader-pinned": [
     "{groups}：Leader 已固定在节点 {node}[，但该节点目前不是 Leader {elsewhere}]",
     "用 `raftmq leader transfer {groups} --undo` 取消固定。"],
+  "node-on-probation": [
+    "节点 {node} 作为 {group} 的 Leader 多次失效，需再保持健康 {leftMs} 才能重新担任 Leader",
+    "检查其主机和网络。修复后，可用 `raftmq leader transfer {group} -m {node} --temporary` 结束等待。"],
   "frequent-elections": [
     "{groups} 的 Leader 在 15 分钟内至少超时 {count} 次",
     "缓解主机或网络的过载，或调大 electionTimeoutMs。"],
