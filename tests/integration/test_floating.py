@@ -1,6 +1,7 @@
 """Floating addresses with real keepalived, and the sample HAProxy, on hosts from `cluster init`."""
 
 import json
+import os
 import signal
 import unittest
 from pathlib import Path
@@ -144,7 +145,9 @@ class OneAddress(Site):
         self.start_keepalived()
         node = self.holder()
         fields = send_fields("T", 0, {})
+        self.wait_served()
         self.brokers[node].send_signal(signal.SIGSTOP)
+        os.waitpid(self.brokers[node].pid, os.WUNTRACED)  # Until all its threads have stopped.
         for port in 10911, 10921, 10931:
             broker = self.connect(f"{FIRST}:{port}")
             broker.send_raw(encode(SEND, broker.sign(fields, b"given up"), b"given up"))
