@@ -44,6 +44,8 @@ def main():
     parser.add_argument("--faults", type=int, default=1, help="of each kind (1)")
     parser.add_argument("--timeout", type=int, default=75, help="longest fault, seconds (75)")
     parser.add_argument("--each", action="store_true", help="also print each fault's pauses")
+    parser.add_argument("--rest", type=int, default=0, help="seconds after a host's return, "
+                        "whose nameserver may at first give outdated routes (0)")
     options = parser.parse_args()
     print(f"Seconds, for {' / '.join(options.kinds)}\n")
     heads = ("mode", "client", *MEASURES, "sent", "failed", "lost", "stored twice", "out of order",
@@ -51,7 +53,8 @@ def main():
     row(*(head.capitalize() for head in heads))
     row(*["---"] * len(heads))
     for mode in options.modes:
-        outcome = run(mode, options.kinds, options.faults, options.clients, options.timeout)
+        outcome = run(mode, options.kinds, options.faults, options.clients, options.timeout,
+                      options.rest)
         by_kind = [[f for f in outcome.faults if f.kind == kind] for kind in options.kinds]
         for client, history in outcome.histories.items():
             cells = (" / ".join(longest(faults, client, measure, options.timeout)

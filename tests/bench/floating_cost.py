@@ -10,6 +10,7 @@ import statistics
 import time
 
 import drivers
+import jars
 import systems
 from stock_turns import RESTING_RATE, interval
 from workloads import CONSUMER_GROUP, WORKLOADS
@@ -48,6 +49,7 @@ class Side:
 
 
 def main() -> None:
+    jars.install(jars.CLIENT)
     with contextlib.ExitStack() as stack:
         # The addresses of the first reach their leaders while the others warm up.
         sides = [(mode, Side(stack, mode)) for mode in ("floating-each", "floating", "direct")]

@@ -169,12 +169,17 @@ class Run:
                        {each.name: each.audit(self._stored(each)) for each in self.applications})
 
 
-def run(mode, kinds, count, clients=None, timeout=120):
-    """`count` faults of each kind on a site of SITES. The kind "restart" is a rolling restart."""
+def run(mode, kinds, count, clients=None, timeout=120, rest=0):
+    """`count` faults of each kind on a site of SITES. The kind "restart" is a rolling restart.
+    The cluster rests for `rest` seconds before the first fault, and after each but a kill."""
     applications = [Application(name) for name in SITES[mode].clients
                     if clients is None or name in clients]
     with Network() as network:
         current = Run(SITES[mode](network), applications, timeout)
         current.start()
         plan = [kind for kind in kinds for _ in range(count)]
-        return current.finish([current.fault(kind, number) for number, kind in enumerate(plan)])
+        faults = []
+        for number, kind in enumerate(plan):
+            time.sleep(rest if not faults or faults[-1].kind != "kill" else 0)
+            faults.append(current.fault(kind, number))
+        return current.finish(faults)
