@@ -99,12 +99,12 @@ void gateway_drain(struct gateway *gateway)
     }
 }
 
-static bool awaits_response(const struct connection *connection)
+static bool has_unary_call(const struct connection *connection)
 {
     LIST_FOREACH(at, &connection->calls)
     {
         const struct call *call = CONTAINER_OF(at, struct call, in_connection);
-        if (call->method != NULL && call->method->kind != METHOD_STREAM) {
+        if (call->method != NULL && call->method->kind == METHOD_UNARY) {
             return true;
         }
     }
@@ -125,7 +125,7 @@ bool gateway_dismiss(struct gateway *gateway, floating_set addresses)
             http2_dismiss(connection);
             calls_wake_long_polls(connection);
         }
-        busy = busy || awaits_response(connection);
+        busy = busy || has_unary_call(connection);
     }
     return busy;
 }

@@ -17,8 +17,8 @@ uint64_t gateway_turn(struct gateway *gateway);
 
 /* Tell clients to take new calls elsewhere, and disconnect them once their calls have ended. */
 void gateway_drain(struct gateway *gateway);
-/* Tells the clients of these floating addresses to connect anew, and ends their long polls. Returns
- * true while any of them still awaits a response. */
+/* Tells the clients of these floating addresses to connect anew, and gives them no more messages.
+ * Returns true while any of their unary calls, such as a send, is unfinished. */
 bool gateway_dismiss(struct gateway *gateway, floating_set addresses);
 /* Close all connections. */
 void gateway_disconnect(struct gateway *gateway);

@@ -82,15 +82,15 @@ static void rank_groups(struct call *call);
 static bool abandoned(const struct call *call)
 {
     const struct receiving *receiving = call->work;
-    return call_cancelled(call) || call->session->terminations != receiving->terminations;
+    return call_cancelled(call) || call->connection->leaving ||
+           call->session->terminations != receiving->terminations;
 }
 
 static uint64_t wait_ms(const struct call *call)
 {
     const struct receiving *receiving = call->work;
     uint64_t now = gateway_now(call->gateway);
-    bool over =
-        abandoned(call) || call->connection->leaving || call->gateway->state >= GATEWAY_FINISHING;
+    bool over = abandoned(call) || call->gateway->state >= GATEWAY_FINISHING;
     uint64_t left = over || now >= receiving->poll_end_ms ? 0 : receiving->poll_end_ms - now;
     return u64_min(left, ROUND_MAX_MS);
 }

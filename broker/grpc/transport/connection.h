@@ -28,7 +28,7 @@ struct connection {
      * dismissed. */
     uint64_t go_away_ms;
     floating_set dialed; /* The floating address that the client dialed, if any. */
-    bool leaving;        /* That address is about to move, so no call may wait for messages. */
+    bool leaving;        /* That address is about to move, so no call may take messages. */
     bool anonymous;      /* The connection has not authenticated yet. */
     bool failed; /* The connection is being closed, and nghttp2 must not be run on it again. */
 };
