@@ -76,7 +76,8 @@ enum status nameserver_new(const struct nameserver_options *options, struct name
     nameserver->scanner.data = nameserver;
     nameserver->sweeper.data = nameserver;
     nameserver->started_ms = clock_monotonic_ms(options->clock);
-    nameserver->handles_open = 3;
+    nameserver->handles_open = 4;
+    route_wait_init(nameserver);
     uv_timer_init(options->loop, &nameserver->sweeper);
     uv_timer_init(options->loop, &nameserver->scanner);
     uv_timer_start(&nameserver->scanner, on_scan, scan_ms, scan_ms);
@@ -180,7 +181,11 @@ static void on_command(struct conn *conn, const struct command *command, struct 
     } else if (connection->use == USE_NONE) {
         connection->use = USE_ROUTES;
     }
-    nameserver_serve(connection, command, frame);
+    if (command->code != REQUEST_GET_ROUTEINFO_BY_TOPIC ||
+        !route_wait_takes(connection, command, frame)) {
+        nameserver_serve(connection, command, frame);
+        route_wait_follow(connection->nameserver);
+    }
 }
 
 static void on_close(struct conn *conn, enum status why)
@@ -189,8 +194,10 @@ static void on_close(struct conn *conn, enum status why)
     struct nameserver *nameserver = connection->nameserver;
     (void)why;
     nameserver_forget(connection);
+    route_wait_forget(connection);
     size_t before = route_table_broker_count(nameserver->routes);
     route_table_disconnect(nameserver->routes, conn_id(conn));
+    route_wait_follow(nameserver);
     if (!nameserver->closing && route_table_broker_count(nameserver->routes) != before) {
         log_warn(nameserver->options.log, "broker gone: its connection closed", "brokers=%zu",
                  route_table_broker_count(nameserver->routes));
@@ -232,6 +239,7 @@ static void on_scan(uv_timer_t *timer)
     size_t before = route_table_broker_count(nameserver->routes);
     uint64_t now = clock_monotonic_ms(nameserver->options.clock);
     route_table_expire(nameserver->routes, now);
+    route_wait_follow(nameserver);
     if (!nameserver->sweeping && !route_table_knows_leader(nameserver->routes) &&
         now - nameserver->started_ms >= LEADERLESS_MS) {
         log_warn(nameserver->options.log,
@@ -263,6 +271,7 @@ void nameserver_close(struct nameserver *nameserver, void (*closed)(void *contex
     }
     uv_close((uv_handle_t *)&nameserver->scanner, on_handle_closed);
     uv_close((uv_handle_t *)&nameserver->sweeper, on_handle_closed);
+    uv_close((uv_handle_t *)&nameserver->route_wait.timer, on_handle_closed);
     LIST_FOREACH(at, &nameserver->connections)
     {
         conn_close(CONTAINER_OF(at, struct connection, in_nameserver)->conn, STATUS_OK);

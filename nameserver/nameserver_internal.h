@@ -11,6 +11,7 @@
 #include "nameserver/missing_topics.h"
 #include "nameserver/nameserver.h"
 #include "nameserver/route_table.h"
+#include "nameserver/route_wait.h"
 
 /* A stock client asks only for routes, and stays with its nameserver while its connection lasts. */
 enum connection_use {
@@ -29,6 +30,7 @@ struct connection {
     enum route_view view;
     struct list in_brokers;
     struct list changes; /* Requests that wait for a broker's verdict. */
+    struct route_waiter waiter;
 };
 
 /* Who may send a request once the cluster key is required. */
@@ -54,6 +56,7 @@ struct nameserver {
     bool sweeping;
     uint64_t started_ms;
     struct route_table *routes;
+    struct route_wait route_wait;
     struct kv_config *kv;
     struct callers callers;
     struct deleted_topics deleted;

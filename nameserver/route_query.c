@@ -298,3 +298,40 @@ size_t route_table_topic_count(const struct route_table *table)
 {
     return table->topics.count;
 }
+
+static int64_t routed_groups(const struct route_table *table, struct slice cluster)
+{
+    int64_t count = 0;
+    MAP_FOREACH(node, &table->brokers)
+    {
+        const struct broker *broker = CONTAINER_OF(node, struct broker, node);
+        count += broker->routed && slice_equals(name_slice(&broker->cluster), cluster);
+    }
+    return count;
+}
+
+bool route_table_lacks_groups(const struct route_table *table)
+{
+    struct slice cluster = {0};
+    int64_t count = 0;
+    MAP_FOREACH(node, &table->brokers)
+    {
+        const struct broker *broker = CONTAINER_OF(node, struct broker, node);
+        if (!broker->routed || broker->cluster_groups == 0) {
+            continue;
+        }
+        if (!slice_equals(name_slice(&broker->cluster), cluster)) {
+            cluster = name_slice(&broker->cluster);
+            count = routed_groups(table, cluster);
+        }
+        if (count < broker->cluster_groups) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint64_t route_table_group_changes(const struct route_table *table)
+{
+    return table->group_changes;
+}

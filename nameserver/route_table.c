@@ -167,6 +167,9 @@ enum status route_table_register(struct route_table *table, const struct registr
         broker->applied = registration->applied;
         broker->applied_owner = registration->owner;
         broker->applied_epoch = epoch_of((uint64_t)broker->term);
+        broker->cluster_groups = registration->cluster_groups;
+        table->group_changes += !broker->routed;
+        broker->routed = true;
         merge_topics(table, broker, registration, changed);
     }
     return STATUS_OK;
@@ -383,6 +386,8 @@ static void lose_address(struct route_table *table, struct address *address)
     drop_address(table, address);
     if (broker->address_count == 0) {
         drop_entries(table, broker);
+        table->group_changes += broker->routed;
+        broker->routed = false;
     }
 }
 

@@ -57,9 +57,10 @@ struct registration {
     /* `topics` lists only those that changed since the version with this counter. */
     bool changes_only;
     int64_t since;
-    bool deleted;    /* And others were deleted. */
-    bool cut_off;    /* A follower that hears no leader. */
-    int64_t applied; /* The last entry that a leader has applied; 0: not stated. */
+    bool deleted;           /* And others were deleted. */
+    bool cut_off;           /* A follower that hears no leader. */
+    int64_t applied;        /* The last entry that a leader has applied; 0: not stated. */
+    int64_t cluster_groups; /* How many broker groups its cluster has; 0: not stated. */
 };
 
 /* Register a broker's address, or renew its lease. Copies.
@@ -138,6 +139,11 @@ void route_table_serving(const struct route_table *table, enum route_view view, 
 /* False if no broker has had a master for LEADERLESS_MS, as of the last route_table_expire(), or
  * ever. */
 bool route_table_knows_leader(const struct route_table *table);
+
+/* Whether a leader's cluster has more broker groups than have their topics here. */
+bool route_table_lacks_groups(const struct route_table *table);
+/* Rises whenever a broker group's topics come or go. */
+uint64_t route_table_group_changes(const struct route_table *table);
 
 /* Appended: the encoded member group of a broker, {} if there is none of that name and cluster. */
 void route_table_members(const struct route_table *table, enum route_view view,

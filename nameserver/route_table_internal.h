@@ -15,6 +15,7 @@ struct route_table {
     size_t entry_count;   /* Of all topics. */
     uint64_t generation;
     bool knows_leader;
+    uint64_t group_changes;
     uint64_t led_ms;      /* When a broker was last seen to have a master. */
     uint64_t contact_ms;  /* Of the last registration that was not cut off, */
     bool contact_doubted; /* and whether one that was has come since. */
@@ -47,6 +48,8 @@ struct broker {
      * master has registered again. */
     struct address *lapsed;
     struct moving moving;
+    bool routed;            /* A leader has registered, and an address has remained ever since. */
+    int64_t cluster_groups; /* As its last leader stated. */
 };
 
 struct address {

@@ -24,5 +24,7 @@ void register_body_encode(const struct topic_table *table, struct buf *out);
 
 /* In REGISTER_BROKER: the id of the group's lineage, unless it is meant to displace another. */
 #define FIELD_LINEAGE "raftmqLineage"
+/* In REGISTER_BROKER: how many broker groups the cluster has in its routes. */
+#define FIELD_CLUSTER_GROUPS "raftmqGroups"
 
 #endif

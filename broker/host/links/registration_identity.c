@@ -16,14 +16,29 @@ static void add_address(struct command *command, const char *field, struct host 
     }
 }
 
+static size_t listed_groups(const struct broker *broker)
+{
+    const struct topology *topology = broker->topology;
+    if (topology == NULL) {
+        return broker->settings->group_count;
+    }
+    size_t count = 0;
+    for (size_t i = 0; i < topology->group_count; i++) {
+        count += topology->groups[i].number != METADATA_NUMBER &&
+                 group_state_is_listed(topology->groups[i].state);
+    }
+    return count;
+}
+
 void registration_add_identity(const struct broker *broker, struct command *command,
                                uint64_t broker_id, struct buf *texts)
 {
-    buf_reserve(texts, 4 * HOST_TEXT_SIZE + 224);
+    buf_reserve(texts, 4 * HOST_TEXT_SIZE + 256);
     command_add(command, "brokerName", name_slice(&broker->group->name));
     add_address(command, "brokerAddr", broker->self->client_host, texts);
     command_add(command, "clusterName", name_slice(&broker->settings->cluster));
     command_add_i64(command, "brokerId", (int64_t)broker_id, texts);
+    command_add_i64(command, FIELD_CLUSTER_GROUPS, (int64_t)listed_groups(broker), texts);
     add_address(command, FIELD_STABLE_ADDRESS, broker->group->stable_host, texts);
     add_address(command, FIELD_EXTERNAL_ADDRESS, broker->group->external_host, texts);
     if (broker->floating_address != 0) {
