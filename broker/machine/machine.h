@@ -407,7 +407,7 @@ WARN_UNUSED enum status machine_queue_find_position(struct machine *machine,
                                                     const struct queue *queue, uint64_t position,
                                                     int64_t *offset, struct index_entry *entry);
 
-/* Offset of a group in a queue; false if it never committed one. */
+/* Offset of a group in a queue; false if it never committed one. See also soft_offsets.h. */
 bool machine_offset_find(const struct machine *machine, struct slice group, struct slice topic,
                          int32_t queue_id, int64_t *offset);
 /* The same if it was reset and its consumers have not taken note yet; else false. */

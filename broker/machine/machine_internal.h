@@ -180,6 +180,8 @@ struct machine {
 
     struct map offsets;
     struct list offsets_dirty;
+    struct list offsets_soft; /* See soft_offsets.h: the rows that are yet to be logged. */
+    uint64_t soft_era;
     size_t offset_count; /* In all rows, with those that are OFFSET_NONE. */
     size_t queue_count;  /* Of all topics. */
     size_t topics_told;  /* Bytes of all topics in a registration, about. */
@@ -189,6 +191,7 @@ struct machine {
     struct map lock_groups;
     struct heap locks_due; /* By when they run out. */
     struct list locks_dirty;
+    struct list locks_renewed; /* See lock_renewals.h: the least recent first. */
 
     struct map pop_places; /* By group and topic. */
     struct list popped_dirty;
@@ -423,10 +426,11 @@ typedef size_t offset_row_visit(void *context, const struct offset_row *row, str
 WARN_UNUSED enum status offsets_scan(const struct machine *machine, struct buf *cursor,
                                      size_t budget, offset_row_visit *visit, void *context);
 /* Retained messages from the row's offset on; all of them if it has none, or if row is NULL. */
-uint64_t offset_row_unread(const struct offset_row *row, const struct queue *queue);
+uint64_t offset_row_unread(const struct machine *machine, const struct offset_row *row,
+                           const struct queue *queue);
 /* NULL if the group has no offsets there. */
-const struct offset_row *offset_row_find(const struct machine *machine, struct slice group,
-                                         struct slice topic);
+struct offset_row *offset_row_find(const struct machine *machine, struct slice group,
+                                   struct slice topic);
 /* Forget all offsets in a topic, or all of a group. */
 void offsets_delete_topic(struct machine *machine, struct topic *deleted);
 void offsets_delete_group(struct machine *machine, struct slice group);

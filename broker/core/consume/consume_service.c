@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/untracked_readers.h"
+#include "broker/machine/consumers/soft_offsets.h"
 
 static void on_open(struct broker *broker)
 {
@@ -25,6 +26,7 @@ static void on_tick(struct broker *broker)
     pops_tick(&broker->consume->pops, now);
     subscription_inquiries_tick(broker, now);
     pop_sweeper_tick(broker);
+    progress_tick(broker, now);
     untracked_readers_tick(broker);
 }
 
@@ -36,6 +38,9 @@ static void on_lead(struct broker *broker)
 static void on_follow(struct broker *broker)
 {
     pops_on_deposed(&broker->consume->pops);
+    if (broker->machine != NULL) {
+        soft_offsets_forget(broker->machine);
+    }
 }
 
 static void on_stop(struct broker *broker)

@@ -7,6 +7,7 @@
 
 #include "broker/core/consume/pop_sweeper.h"
 #include "broker/core/consume/pops.h"
+#include "broker/core/consume/progress.h"
 #include "broker/core/consume/pulls.h"
 #include "broker/core/consume/subscription_inquiry.h"
 #include "broker/core/service.h"
@@ -14,6 +15,7 @@
 struct consume_state {
     struct pulls pulls;
     struct pops pops;
+    struct progress progress;
     struct subscription_inquiries inquiries;
     enum pop_sweep pop_sweep;
     uint64_t readers_look_ms; /* Monotonic time of the next check by untracked_readers_tick(). */

@@ -1,7 +1,10 @@
 #include "broker/core/consume/offset_commit.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/consume/progress.h"
+#include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/state/feature.h"
+#include "common/remoting/extension.h"
 
 enum { LIFETIME_MS = 3000 }; /* Of an OFFSET_SET. */
 
@@ -14,7 +17,7 @@ static bool is_settled(const struct machine *machine, const struct offset_commit
         return commit->offset != known;
     }
     const struct queue *queue = machine_queue_find(machine, commit->topic, commit->queue_id);
-    return machine_offset_find(machine, commit->group, commit->topic, commit->queue_id, &known) &&
+    return machine_offset_logged(machine, commit->group, commit->topic, commit->queue_id, &known) &&
            commit->offset <= known && (queue == NULL || known <= queue->offset_next);
 }
 
@@ -42,12 +45,16 @@ enum status offset_commit_propose(struct broker *broker, const struct offset_com
                                                                  : propose(broker, commit, waiter);
 }
 
-void offset_commit_carry(struct broker *broker, const struct offset_commit *commit)
+void offset_commit_carry(struct broker *broker, struct channel *channel,
+                         const struct offset_commit *commit)
 {
     const struct queue *queue =
         machine_queue_find(broker->machine, commit->topic, commit->queue_id);
-    enum status status = offset_commit_propose(broker, commit, &(struct waiter){.rides = true});
-    if (status == STATUS_PENDING && queue != NULL) {
+    bool taken = progress_keep(broker, commit) ||
+                 (!is_settled(broker->machine, commit) &&
+                  (progress_pass_on(broker, channel, commit, PASSED_ON_PROGRESS) ||
+                   propose(broker, commit, &(struct waiter){.rides = true}) == STATUS_PENDING));
+    if (taken && queue != NULL) {
         struct queue_progress *last = traffic_progress(&broker->traffic, commit->group, queue);
         last->carried = commit->offset > last->carried ? commit->offset : last->carried;
     }
@@ -58,6 +65,16 @@ static bool in_touch(const struct broker *broker)
     const struct broker_ports *ports = broker->ports;
     return broker_leads(broker) ? ports->quorum_fresh(ports->context)
                                 : ports->members.hears_leader(ports->members.context);
+}
+
+/* Judged on arrival: a commit that is progress now must not rewind if it reaches the log late. */
+static bool is_rewind(const struct broker *broker, const struct offset_commit *commit,
+                      const struct queue_progress *last)
+{
+    int64_t known = -1;
+    machine_offset_find(broker->machine, commit->group, commit->topic, commit->queue_id, &known);
+    return commit->offset < known || commit->offset < last->committed ||
+           commit->offset < last->carried;
 }
 
 enum status offset_set_propose(struct broker *broker, const struct offset_commit *commit,
@@ -71,11 +88,7 @@ enum status offset_set_propose(struct broker *broker, const struct offset_commit
     const struct queue *queue =
         machine_queue_find(broker->machine, commit->topic, commit->queue_id);
     struct queue_progress *last = traffic_progress(&broker->traffic, commit->group, queue);
-    int64_t known = -1;
-    machine_offset_find(broker->machine, commit->group, commit->topic, commit->queue_id, &known);
-    // Judged on arrival: a commit that is progress now must not rewind if it reaches the log late.
-    bool goes_back = commit->offset < known || commit->offset < last->committed ||
-                     commit->offset < last->carried;
+    bool goes_back = is_rewind(broker, commit, last);
     // Anything else is logged, because a lower offset may be on its way to our state.
     bool repeats = periodic ? commit->offset == last->committed ||
                                   commit->offset == last->carried || last->committed == 0
@@ -85,6 +98,9 @@ enum status offset_set_propose(struct broker *broker, const struct offset_commit
     bool may_go_back = goes_back || (!periodic && !broker_leads(broker) && in_touch(broker));
     if (!may_go_back) {
         last->committed = commit->offset;
+        if (waiter->done == NULL && progress_keep(broker, commit)) {
+            return STATUS_OK;
+        }
         return repeats ? offset_commit_propose(broker, commit, waiter)
                        : propose(broker, commit, waiter);
     }
@@ -97,6 +113,7 @@ enum status offset_set_propose(struct broker *broker, const struct offset_commit
     if (status != STATUS_OK) {
         return status;
     }
+    soft_offset_lower(broker->machine, commit);
     entry_put_offset_set(
         entry, &(struct operation_offset_set){*commit, broker_now_ms(broker) + LIFETIME_MS});
     proposer_add(&broker->proposer, waiter);
@@ -104,6 +121,24 @@ enum status offset_set_propose(struct broker *broker, const struct offset_commit
     last->committed = commit->offset;
     last->carried = goes_back ? 0 : last->carried;
     return STATUS_PENDING;
+}
+
+enum status offset_set_oneway(struct broker *broker, struct channel *channel,
+                              const struct offset_commit *commit, bool periodic)
+{
+    if (!broker_leads(broker) && in_touch(broker)) {
+        struct queue_progress *last =
+            traffic_progress(&broker->traffic, commit->group,
+                             machine_queue_find(broker->machine, commit->topic, commit->queue_id));
+        bool goes_back = is_rewind(broker, commit, last);
+        if (progress_pass_on(broker, channel, commit,
+                             periodic && !goes_back ? PASSED_ON_PROGRESS : PASSED_ON_COMMIT)) {
+            last->committed = commit->offset;
+            last->carried = goes_back ? 0 : last->carried;
+            return STATUS_OK;
+        }
+    }
+    return offset_set_propose(broker, commit, periodic, &(struct waiter){0});
 }
 
 enum status offset_take_over(struct broker *broker, const struct offset_commit *commit,
@@ -121,6 +156,7 @@ enum status offset_take_over(struct broker *broker, const struct offset_commit *
     // Going back ends the deliveries. Both are in one entry, so nobody sees the lower offset.
     struct operation_offset_set back = {*commit, broker_now_ms(broker) + LIFETIME_MS};
     back.commit.offset = popped;
+    soft_offset_lower(broker->machine, commit);
     entry_put_offset_set(entry, &back);
     proposer_add(&broker->proposer, &(struct waiter){0});
     struct operation_offsets offsets;

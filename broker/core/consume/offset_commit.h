@@ -1,5 +1,5 @@
 /* Consumer offsets on their way into the log: one small operation each, in whatever batch is open.
- * Loop thread only. */
+ * Progress that nobody waits for takes the way of progress.h instead. Loop thread only. */
 #ifndef BROKER_CORE_CONSUME_OFFSET_COMMIT_H
 #define BROKER_CORE_CONSUME_OFFSET_COMMIT_H
 
@@ -12,9 +12,13 @@ WARN_UNUSED enum status offset_commit_propose(struct broker *broker,
                                               const struct offset_commit *commit,
                                               const struct waiter *waiter);
 
-/* The same for the offset in a pull, which rides with the next entry. If it is not taken, the next
- * pull repeats it. */
-void offset_commit_carry(struct broker *broker, const struct offset_commit *commit);
+/* The same for the offset in a pull. If it is not taken, the next pull repeats it. */
+void offset_commit_carry(struct broker *broker, struct channel *channel,
+                         const struct offset_commit *commit);
+
+/* The same for a consumer's one-way commit; see offset_set_propose(). */
+enum status offset_set_oneway(struct broker *broker, struct channel *channel,
+                              const struct offset_commit *commit, bool periodic);
 
 /* The same for a client's explicit commit, which may also lower the offset (decision 0031).
  * `periodic`: the client repeats it by a timer. The queue must exist. Further errors:

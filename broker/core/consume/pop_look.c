@@ -4,6 +4,7 @@
 #include "broker/core/hooks.h"
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/consumers/readers.h"
+#include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/names.h"
@@ -245,8 +246,10 @@ void pop_look(struct broker *broker, const struct pop *pop, const struct queue *
     choice->queue_id = queue->id;
     choice->count = 0;
     choice->from = POP_FROM_NOWHERE;
-    machine_offset_find(broker->machine, group, topic, queue->id, &choice->from);
-    choice->start = start_of(broker, pop, queue, choice->from);
+    int64_t reached = POP_FROM_NOWHERE;
+    machine_offset_logged(broker->machine, group, topic, queue->id, &choice->from);
+    machine_offset_find(broker->machine, group, topic, queue->id, &reached);
+    choice->start = start_of(broker, pop, queue, reached);
     take_due(broker, pop, queue, choice, &bytes);
     uint32_t waiting = machine_popped_count(broker->machine, group, topic, queue->id);
     choice->next = choice->start;

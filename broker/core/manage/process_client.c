@@ -8,6 +8,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/client_mishaps.h"
 #include "broker/core/channel/consumer_notices.h"
+#include "broker/core/consume/progress.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/metadata/auto_create.h"
@@ -254,6 +255,7 @@ enum status process_unregister(struct broker *broker, struct request *request)
         channels_leave(&broker->channels, channel, MEMBER_PRODUCER, producer, NULL, NULL);
     }
     if (command_find(request->command, "consumerGroup", &consumer) && consumer.size > 0) {
+        progress_on_leaving(broker, channel, consumer);
         channels_leave(&broker->channels, channel, MEMBER_CONSUMER, consumer,
                        consumer_notices_members, broker);
     }

@@ -1,6 +1,7 @@
 #include "broker/core/replication/forwarded_results.h"
 
 #include "broker/core/broker.h"
+#include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/decimal.h"
 #include "common/remoting/extension.h"
@@ -121,6 +122,9 @@ enum status proposer_process_forwarded(struct broker *broker, struct request *re
                                     batch->results + (size_t)i * OPERATION_RESULT_SIZE);
             batch->left--;
             continue;
+        }
+        if (operation.type == OPERATION_OFFSET_SET) {
+            soft_offset_lower(broker->machine, &operation.offset_set.commit);
         }
         size_t begin = entry_operation_begin(entry, operation.type);
         entry_operation_set_version(entry, begin, operation.version);

@@ -1,4 +1,5 @@
 /* Leader transfers, with the reason that the election history shows. */
+#include "broker/core/consume/progress.h"
 #include "broker/core/replication/record_link.h"
 #include "broker/host/group_internal.h"
 
@@ -29,6 +30,7 @@ static enum election_reason why_transfer(const struct group_host *host)
 
 void group_propose_now(struct group_host *host)
 {
+    progress_harden(&host->broker);
     host->gathering.hurries = true;
     proposer_turn(&host->broker.proposer);
     host->gathering.hurries = false;

@@ -3,24 +3,15 @@
  * An offset that was reset is held: running consumers go on committing where they were, which must
  * not undo it. A commit of the very offset shows that one has taken note, and ends that. */
 #include "broker/machine/consumers/backlog.h"
+#include "broker/machine/consumers/offset_row.h"
 #include "broker/machine/consumers/reader_items.h"
+#include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/state/item_store.h"
 
 #include <stdlib.h>
 
-enum { OFFSETS_ROW_OVERHEAD = 64, OFFSET_NONE = -1 };
-
-struct offset_row {
-    struct map_node node; /* By key: group, 0, topic (as key_offsets). */
-    struct list dirty;
-    uint32_t count;
-    int64_t *offsets; /* OFFSET_NONE: never committed; | OFFSET_HELD. */
-    struct slice group;
-    struct slice topic;
-    uint32_t key_size;
-    uint8_t key[]; /* Group and topic point into it. */
-};
+enum { OFFSETS_ROW_OVERHEAD = 64 };
 
 static struct offset_row *row_find(const struct machine *machine, struct slice group,
                                    struct slice topic);
@@ -113,6 +104,7 @@ static enum status commit_apply(struct machine *machine, const struct offset_com
         return STATUS_LIMIT;
     }
     if (commit->reset) {
+        offset_row_lower_soft(row, commit->queue_id, 0);
         STATE_RAISE(offset_reset, machine, commit->group, commit->topic, commit->queue_id);
     }
     int64_t before = row_at(row, commit->queue_id);
@@ -149,6 +141,23 @@ void apply_offset_set(struct machine *machine, const struct operation *operation
     queue_report(machine, &topic_find(machine, commit->topic)->queues[commit->queue_id]);
 }
 
+void apply_progress(struct machine *machine, const struct operation *operation,
+                    struct operation_result *result)
+{
+    const struct operation_progress *progress = &operation->progress;
+    struct offset_row *row = row_find(machine, progress->group, progress->topic);
+    result->status = row == NULL ? STATUS_NOT_FOUND : STATUS_OK;
+    for (uint32_t i = 0; row != NULL && i < progress->count; i++) {
+        const struct offset_commit commit = {.group = progress->group,
+                                             .topic = progress->topic,
+                                             .queue_id = progress->queues[i].id,
+                                             .offset = progress->queues[i].offset};
+        if (machine_offset_advances(machine, &commit)) {
+            row_set(machine, row, commit.queue_id, commit.offset);
+        }
+    }
+}
+
 enum status offset_move(struct machine *machine, struct slice group, struct topic *topic,
                         int32_t queue_id, int64_t offset)
 {
@@ -156,6 +165,7 @@ enum status offset_move(struct machine *machine, struct slice group, struct topi
     if (row == NULL) {
         return STATUS_LIMIT;
     }
+    offset_row_lower_soft(row, queue_id, offset);
     row_set(machine, row, queue_id, offset);
     return STATUS_OK;
 }
@@ -277,6 +287,7 @@ static void row_set(struct machine *machine, struct offset_row *row, int32_t que
 static void row_free(struct offset_row *row)
 {
     list_remove(&row->dirty);
+    offset_row_free_soft(row);
     free(row->offsets);
     free(row);
 }
@@ -356,7 +367,7 @@ bool machine_offset_find(const struct machine *machine, struct slice group, stru
         row->offsets[queue_id] == OFFSET_NONE) {
         return false;
     }
-    *offset = row->offsets[queue_id] & ~OFFSET_HELD;
+    *offset = offset_row_shown(machine, row, queue_id);
     return true;
 }
 
@@ -385,16 +396,16 @@ bool machine_offset_held(const struct machine *machine, struct slice group, stru
     return true;
 }
 
-const struct offset_row *offset_row_find(const struct machine *machine, struct slice group,
-                                         struct slice topic)
+struct offset_row *offset_row_find(const struct machine *machine, struct slice group,
+                                   struct slice topic)
 {
     return row_find(machine, group, topic);
 }
 
-uint64_t offset_row_unread(const struct offset_row *row, const struct queue *queue)
+uint64_t offset_row_unread(const struct machine *machine, const struct offset_row *row,
+                           const struct queue *queue)
 {
-    int64_t offset = row == NULL ? OFFSET_NONE : row_at(row, queue->id);
-    offset = offset == OFFSET_NONE ? 0 : offset & ~OFFSET_HELD;
+    int64_t offset = offset_row_shown(machine, row, queue->id);
     offset = offset > queue->offset_first ? offset : queue->offset_first;
     return offset < queue->offset_next ? (uint64_t)(queue->offset_next - offset) : 0;
 }
@@ -422,6 +433,7 @@ enum status offsets_scan(const struct machine *machine, struct buf *cursor, size
 }
 
 struct offsets_visitor {
+    const struct machine *machine;
     offset_visit *visit;
     void *context;
     size_t queues;
@@ -434,7 +446,7 @@ static size_t visit_row(void *context, const struct offset_row *row, struct slic
     for (uint32_t i = 0; i < row->count; i++) {
         if (row->offsets[i] != OFFSET_NONE) {
             visitor->visit(visitor->context, group, topic, (int32_t)i,
-                           row->offsets[i] & ~OFFSET_HELD);
+                           offset_row_shown(visitor->machine, row, (int32_t)i));
         }
     }
     visitor->queues += row->count;
@@ -444,7 +456,7 @@ static size_t visit_row(void *context, const struct offset_row *row, struct slic
 enum status machine_offsets_next(const struct machine *machine, struct buf *cursor, size_t *queues,
                                  offset_visit *visit, void *context)
 {
-    struct offsets_visitor visitor = {.visit = visit, .context = context};
+    struct offsets_visitor visitor = {.machine = machine, .visit = visit, .context = context};
     enum status status = offsets_scan(machine, cursor, 1, visit_row, &visitor);
     *queues += visitor.queues;
     return status;
@@ -469,7 +481,7 @@ static size_t visit_backlog(void *context, const struct offset_row *row, struct 
     bool pops = machine_popped_total(visitor->machine) > 0;
     int32_t readable = topic_readable_count(topic);
     for (int32_t id = 0; id < readable; id++) {
-        messages += offset_row_unread(row, &topic->queues[id]);
+        messages += offset_row_unread(visitor->machine, row, &topic->queues[id]);
         messages += pops ? machine_popped_count(visitor->machine, group, name, id) : 0;
     }
     visitor->visit(visitor->context, group, name, messages);
@@ -493,7 +505,8 @@ void machine_offsets_visit(const struct machine *machine,
         const struct offset_row *row = CONTAINER_OF(node, struct offset_row, node);
         for (uint32_t i = 0; i < row->count; i++) {
             if (row->offsets[i] != OFFSET_NONE) {
-                visit(context, row->group, row->topic, (int32_t)i, row->offsets[i] & ~OFFSET_HELD);
+                visit(context, row->group, row->topic, (int32_t)i,
+                      offset_row_shown(machine, row, (int32_t)i));
             }
         }
     }

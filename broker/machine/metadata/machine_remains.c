@@ -83,7 +83,7 @@ static struct remains_lag lag_of(const struct step *step, const struct offset_ro
     bool fits = name_set(&lag.group, group);
     ASSERT(fits);
     for (uint32_t id = (uint32_t)step->scan->first_queue; id < topic->queue_count; id++) {
-        uint64_t unread = offset_row_unread(row, &topic->queues[id]);
+        uint64_t unread = offset_row_unread(step->machine, row, &topic->queues[id]);
         uint64_t popped = pops ? machine_popped_count(step->machine, group, name, (int32_t)id) : 0;
         lag.unread += unread;
         lag.unacknowledged += popped;

@@ -179,6 +179,18 @@ struct operation_offsets {
     struct offset_commit commits[OFFSETS_MAX];
 };
 
+/* PROGRESS raises a consumer group's offsets in one topic. It leaves alone a queue that has no
+ * offset, or whose offset a reset holds. */
+struct operation_progress {
+    struct slice group;
+    struct slice topic;
+    uint32_t count;
+    struct {
+        int32_t id;
+        int64_t offset;
+    } queues[OFFSETS_MAX];
+};
+
 enum { TOPIC_ATTRIBUTES_MAX = 4096, UNIQUE_WINDOW_MAX_S = 24 * 3600 };
 
 /* The fields of Apache's TopicConfig. */
@@ -283,7 +295,8 @@ struct operation_lock {
     struct slice group;
     struct slice client;
     uint32_t lease_ms;
-    /* For LOCK_EXTEND, the log time since which the group had no leader; otherwise 0. */
+    /* For LOCK_EXTEND, the log time since which the group had no leader. For LOCK_RELEASE from
+     * feature level 6 on, the end that a lease must have to be released, if any. Otherwise 0. */
     uint64_t since_ms;
     uint32_t count;
     struct {
@@ -747,7 +760,13 @@ struct operation_receipts {
     OWN(REFILL_LITE, 90, refill_lite, "Messages of a restored topic that has lite topics.",        \
         (4, 1, 1, LEADER, HELD, NONE, IMPORTS), apply_refill_lite, refill_lite_foresee, any_body,  \
         PACKED, SIZED(refill_lite.topic, 2, 1, TOPIC_NAME_DERIVED_MAX),                            \
-        REST(refill_lite.messages, 0, ANY_SIZE))
+        REST(refill_lite.messages, 0, ANY_SIZE))                                                   \
+    OWN(PROGRESS, 91, progress, "Consumer offsets that the leader has gathered.",                  \
+        (6, 1, 1, CLIENT, HELD, NONE, CONSUMES, ABOUT(GROUP, progress.group)),                     \
+        apply_progress, foresee_nothing, any_body,                                                 \
+        MAP, TEXT(progress.group, GROUP_NAME_MAX), TEXT(progress.topic, TOPIC_NAME_DERIVED_MAX),   \
+        LIST(progress.queues, progress.count, INT(progress.queues[0].id),                          \
+             INT(progress.queues[0].offset)))
 
 /* Lists of fields that several rows of OPERATION_TABLE share. */
 // NOLINTBEGIN(bugprone-macro-parentheses): these are paths of members.

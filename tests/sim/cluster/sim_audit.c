@@ -2,6 +2,7 @@
 
 #include "broker/core/txn/txn_service.h"
 #include "broker/machine/consumers/pops.h"
+#include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/delays/delays.h"
 #include "broker/machine/state/keys.h"
 #include "common/store/kv.h"
@@ -167,8 +168,8 @@ static void compare_offsets(const struct ledger_group *group, const char *who,
     {
         const struct ledger_offset *mine = CONTAINER_OF(node, struct ledger_offset, by_key);
         int64_t offset = -1;
-        (void)machine_offset_find(machine, name_slice(&mine->group), name_slice(&mine->topic),
-                                  mine->queue_id, &offset);
+        (void)machine_offset_logged(machine, name_slice(&mine->group), name_slice(&mine->topic),
+                                    mine->queue_id, &offset);
         if (offset != mine->offset) {
             sim_violation("consumer offsets",
                           "%s of %s has %s at %" PRId64 " in %s/%d, the log says %" PRId64, who,

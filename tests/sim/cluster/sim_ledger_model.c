@@ -463,6 +463,18 @@ void ledger_offset_set(struct ledger_group *group, struct slice consumers, struc
     map_put(&group->offsets, &known->by_key, buf_slice(&known->key));
 }
 
+static void apply_progress(struct ledger_group *group, const struct operation_progress *progress)
+{
+    for (uint32_t i = 0; i < progress->count; i++) {
+        int32_t id = progress->queues[i].id;
+        int64_t known = ledger_offset_find(group, progress->group, progress->topic, id);
+        if (known >= 0 && progress->queues[i].offset > known) {
+            ledger_offset_set(group, progress->group, progress->topic, id,
+                              progress->queues[i].offset);
+        }
+    }
+}
+
 static void apply_offsets(struct ledger_group *group, const struct operation_offsets *offsets)
 {
     for (uint32_t i = 0; i < offsets->count; i++) {
@@ -537,6 +549,9 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
     switch (operation->type) {
     case OPERATION_OFFSETS:
         apply_offsets(group, &operation->offsets);
+        return;
+    case OPERATION_PROGRESS:
+        apply_progress(group, &operation->progress);
         return;
     case OPERATION_OFFSET_SET:
         apply_offset_set(group, &operation->offset_set);

@@ -2,6 +2,7 @@
  * (common/remoting/mirror/mirror_protocol.h). */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
+#include "broker/core/consume/progress.h"
 #include "broker/core/replication/relay.h"
 #include "broker/features/mirror/mirror.h"
 #include "broker/features/mirror/requests/mirror_service.h"
@@ -252,6 +253,7 @@ enum status process_mirror_fence(struct broker *broker, struct request *request)
     }
     for (int fence = FENCE_NONE; fence <= FENCE_REPLACED; fence++) {
         if (slice_equals_text(name, mirror_fence_name((enum mirror_fence)fence))) {
+            progress_harden(broker); // No offset passes the fence.
             return propose(broker, request,
                            &(struct operation_mirror){.action = MIRROR_FENCE,
                                                       .to = (uint8_t)fence,

@@ -1,0 +1,36 @@
+/* Gathers the offsets that nobody waits for: those in pulls, and consumers' one-way commits
+ * (decision 0127). Followers pass them to the leader, which keeps them as soft offsets and logs
+ * them together. Loop thread only. */
+#ifndef BROKER_CORE_CONSUME_PROGRESS_H
+#define BROKER_CORE_CONSUME_PROGRESS_H
+
+#include "broker/core/channel/request.h"
+#include "broker/machine/operation.h"
+
+/* How long an offset stays soft, and so how much consumption a crash can repeat. */
+enum { PROGRESS_PERIOD_MS = 5000 };
+
+/* Times are monotonic milliseconds. A zeroed struct is valid. */
+struct progress {
+    uint64_t clean_ms;      /* When no soft offset was last seen to wait. */
+    uint64_t hard_until_ms; /* See progress_harden(). */
+};
+
+/* Keeps a commit as a soft offset. Returns false if it has to take the way through the log. */
+bool progress_keep(struct broker *broker, const struct offset_commit *commit);
+
+/* Passes a client's commit from a follower to the leader, which then also knows who reads the
+ * queue. `kind` is a value of FIELD_PASSED_ON. Returns false if this replica cannot do that. */
+bool progress_pass_on(struct broker *broker, struct channel *channel,
+                      const struct offset_commit *commit, const char *kind);
+
+/* Proposes all soft offsets, and keeps no new ones for a period. Call before a planned end of this
+ * leader's service. */
+void progress_harden(struct broker *broker);
+
+/* Proposes the soft offsets of a consumer group that this channel is about to leave. */
+void progress_on_leaving(struct broker *broker, struct channel *channel, struct slice group);
+
+void progress_tick(struct broker *broker, uint64_t now_ms);
+
+#endif
