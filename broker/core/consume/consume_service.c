@@ -26,6 +26,7 @@ static void on_tick(struct broker *broker)
     pops_tick(&broker->consume->pops, now);
     subscription_inquiries_tick(broker, now);
     pop_sweeper_tick(broker);
+    lock_leases_tick(broker);
     progress_tick(broker, now);
     untracked_readers_tick(broker);
 }

@@ -5,6 +5,7 @@
 #ifndef BROKER_CORE_CONSUME_CONSUME_SERVICE_H
 #define BROKER_CORE_CONSUME_CONSUME_SERVICE_H
 
+#include "broker/core/consume/lock_leases.h"
 #include "broker/core/consume/pop_sweeper.h"
 #include "broker/core/consume/pops.h"
 #include "broker/core/consume/progress.h"
@@ -15,6 +16,7 @@
 struct consume_state {
     struct pulls pulls;
     struct pops pops;
+    struct lock_leases leases;
     struct progress progress;
     struct subscription_inquiries inquiries;
     enum pop_sweep pop_sweep;

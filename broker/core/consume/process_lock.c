@@ -4,6 +4,7 @@
  * told which of the queues it holds now.
  * Source: AdminBrokerProcessor, RebalanceLockManager, RebalanceImpl. */
 #include "broker/core/broker.h"
+#include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/replication/several.h"
 #include "common/remoting/body_lock.h"
@@ -24,6 +25,7 @@ struct lock_call {
 static void on_all_locked(struct broker *broker, struct several *several, enum status status)
 {
     struct lock_call *call = CONTAINER_OF(several, struct lock_call, several);
+    broker->consume->leases.unlocks -= call->action == LOCK_RELEASE;
     if (status != STATUS_OK) {
         broker_reply_status(broker, &several->to, status, NULL);
     } else {
@@ -64,7 +66,7 @@ static enum status propose_some(struct broker *broker, struct lock_call *call, s
         .action = call->action,
         .group = request->group,
         .client = request->client_id,
-        .lease_ms = broker->settings->lock_lease_ms,
+        .lease_ms = lock_leases_logged_ms(broker),
     };
     size_t size = 64 + request->group.size + request->client_id.size;
     while (lock.count < LOCK_PLACES_MAX && *first + lock.count < request->queue_count) {
@@ -108,6 +110,12 @@ static enum status process(struct broker *broker, struct request *request, enum 
         body_close(&body);
         return status;
     }
+    if (action == LOCK_TAKE && lock_leases_renew(broker, &decoded)) {
+        lock_response_encode(decoded.queues, decoded.queue_count, &request->body);
+        body_close(&body);
+        return STATUS_OK;
+    }
+    broker->consume->leases.unlocks += action == LOCK_RELEASE;
     struct lock_call *call = mem_alloc(sizeof *call);
     *call = (struct lock_call){
         .action = action,
@@ -137,6 +145,7 @@ enum status process_unlock_queues(struct broker *broker, struct request *request
 void queue_locks_extend(struct broker *broker)
 {
     struct buf *entry;
+    lock_leases_restart(broker);
     if (!machine_has_locks(broker->machine) ||
         proposer_begin(&broker->proposer, 64, &entry) != STATUS_OK) {
         return;

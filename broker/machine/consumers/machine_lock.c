@@ -2,6 +2,7 @@
  *
  * A lease that ran out is anybody's, but is kept for a while: after a time without a leader, in
  * which its holder could not renew it, the new one extends it first (LOCK_EXTEND). */
+#include "broker/machine/consumers/lock_renewals.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/attributes/lite_names.h"
@@ -29,7 +30,9 @@ struct lock {
     struct lock_group *of;
     struct heap_node due; /* When it runs out. */
     struct list dirty;
-    uint8_t *client; /* Owned; as long as it is: there may be many locks. */
+    struct list in_renewed;
+    uint64_t renewed_ms; /* See lock_renewals.h; 0 after a start. */
+    uint8_t *client;     /* Owned; as long as it is: there may be many locks. */
     uint32_t client_size;
     struct slice group;
     struct slice topic;
@@ -89,6 +92,7 @@ static struct lock *lock_new(struct machine *machine, const struct key *key)
     map_put(&machine->locks, &lock->node, bytes);
     lock->of = group_of(machine, lock->group);
     list_append(&lock->of->locks, &lock->in_group);
+    list_append(&machine->locks_renewed, &lock->in_renewed);
     return lock;
 }
 
@@ -98,6 +102,7 @@ static void lock_free(struct machine *machine, struct lock *lock)
     map_remove(&machine->locks, &lock->node);
     list_remove(&lock->dirty);
     list_remove(&lock->in_group);
+    list_remove(&lock->in_renewed);
     if (list_empty(&lock->of->locks)) {
         map_remove(&machine->lock_groups, &lock->of->node);
         free(lock->of);
@@ -128,6 +133,13 @@ static void mark_dirty(struct machine *machine, struct lock *lock)
     }
 }
 
+static void note_renewal(struct machine *machine, struct lock *lock, uint64_t now_ms)
+{
+    lock->renewed_ms = now_ms > lock->renewed_ms ? now_ms : lock->renewed_ms;
+    list_remove(&lock->in_renewed);
+    list_append(&machine->locks_renewed, &lock->in_renewed);
+}
+
 static bool runs(const struct machine *machine, const struct lock *lock)
 {
     return lock->due.due > machine->meta.clock_ms;
@@ -154,6 +166,7 @@ static bool take(struct machine *machine, const struct operation_lock *operation
         return false;
     }
     client_set(lock, operation->client);
+    note_renewal(machine, lock, machine->meta.clock_ms);
     lease(machine, lock, machine->meta.clock_ms + operation->lease_ms);
     mark_dirty(machine, lock);
     return true;
@@ -164,6 +177,10 @@ static bool release(struct machine *machine, const struct operation_lock *operat
     struct lock *lock = find(machine, operation->group, operation->places[place].topic,
                              operation->places[place].queue_id);
     if (lock == NULL || !slice_equals(client_of(lock), operation->client)) {
+        return false;
+    }
+    if (machine->feature_level >= FEATURE_LEVEL_6 && operation->since_ms != 0 &&
+        operation->since_ms != lock->due.due) {
         return false;
     }
     lock_delete(machine, lock);
@@ -333,4 +350,32 @@ bool machine_group_holds_lock(const struct machine *machine, struct slice group,
 bool machine_has_locks(const struct machine *machine)
 {
     return machine->locks.count > 0;
+}
+
+void lock_note_renewal(struct machine *machine, struct slice group, struct slice topic,
+                       int32_t queue_id, uint64_t now_ms)
+{
+    struct lock *lock = find(machine, group, topic, queue_id);
+    ASSERT(lock != NULL);
+    note_renewal(machine, lock, now_ms);
+}
+
+void locks_visit_lapsed(const struct machine *machine, uint64_t time_ms, lapsed_lock_cb *visit,
+                        void *context)
+{
+    LIST_FOREACH(at, &machine->locks_renewed)
+    {
+        const struct lock *lock = CONTAINER_OF(at, struct lock, in_renewed);
+        const struct operation_lock lapsed = {
+            .action = LOCK_RELEASE,
+            .group = lock->group,
+            .client = client_of(lock),
+            .since_ms = lock->due.due,
+            .count = 1,
+            .places = {{.topic = lock->topic, .queue_id = lock->queue_id}},
+        };
+        if (lock->renewed_ms > time_ms || !visit(context, &lapsed)) {
+            return;
+        }
+    }
 }
