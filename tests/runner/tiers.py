@@ -52,12 +52,14 @@ SEEDS = {
         "sim/cluster_names": "names",
         "sim/cluster_correct": "correct",
         "sim/cluster_settling": "settling",
+        "sim/cluster_unlogged": "unlogged",
     },
     Tier.LONG: {
         "sim/cluster_repeats": "repeat --count 8",
         "sim/cluster_fresh": "fresh",
         "sim/cluster_mixed": "mixed",
         "sim/cluster_settling_more": "settling --first 43 --count 420",
+        "sim/cluster_unlogged_more": "unlogged --first 21 --count 200",
         # Their chaos lasts longer than that of mixed seeds.
         "sim/cluster_operations": "operations",
         "sim/cluster_mirror": "mirror",

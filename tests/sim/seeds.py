@@ -13,6 +13,7 @@
     seeds.py lineages BINARY [--count N] [--first N]  disks and hosts that come and go
     seeds.py names BINARY [--count N] [--first N]   a topic that is deleted during outages
     seeds.py settling BINARY [--count N] [--first N]   elections stop under constant faults
+    seeds.py unlogged BINARY [--count N] [--first N]   soft offsets and lock renewals
     seeds.py correct BINARY [--count N] [--first N]  applications that make no mistake
     seeds.py history BINARY [--count N] [--first N]  retention by topic, purges and tiering
     seeds.py archive BINARY [--count N] [--first N]  clusters with an archive
@@ -265,6 +266,12 @@ def settling(options):
     return run_kind(options, ["--settling"], 42, ["elections under constant faults"])
 
 
+def unlogged(options):
+    return run_kind(options, ["--unlogged"], 20,
+                    ["renewals not logged", "locks of silent holders taken",
+                     "failures that lost soft offsets", "rewinds behind a former leader"])
+
+
 def correct(options):
     return run_kind(options, ["--correct", "--light"], 12, LEAST_OF_CORRECT)
 
@@ -335,7 +342,8 @@ def main():
     modes = {"fresh": fresh, "mixed": mixed, "corpus": corpus, "repeat": repeat,
              "operations": operations, "large": large,
              "mirror": mirror, "archive": archive, "history": history, "lineages": lineages,
-             "names": names, "settling": settling, "correct": correct, "long": long_run}
+             "names": names, "settling": settling, "unlogged": unlogged,
+             "correct": correct, "long": long_run}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("mode", choices=modes)

@@ -51,6 +51,7 @@ static const struct {
     {SIM_WITH(OPERATIONS), SIM_WITH(LMQS), "unread LMQs may hold up a retirement"},
     {SIM_WITH(OPERATIONS), SIM_WITH(IDEMPOTENT), "a home of keys cannot be retired"},
     {SIM_WITH(SETTLING), ~SIM_WITH(SETTLING), "its script has one fault, and needs level 6"},
+    {SIM_WITH(UNLOGGED), ~SIM_WITH(UNLOGGED), "its script times its faults, and needs level 6"},
 };
 
 const char *sim_feature_option(enum sim_feature feature)
@@ -82,7 +83,7 @@ uint32_t sim_features_draw(uint64_t seed, uint32_t given)
 {
     struct random random = {seed ^ UINT64_C(0x6D69786564)};
     uint32_t features = given;
-    const uint64_t count = SIM_FEATURE_SETTLING; // That one is never mixed.
+    const uint64_t count = SIM_FEATURE_SETTLING; // From there on, none is mixed.
     // Of two that exclude each other the earlier stays, so the first one differs by seed.
     const uint64_t first = random_below(&random, count);
     for (uint64_t i = 0; i < count; i++) {

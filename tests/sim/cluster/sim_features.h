@@ -28,7 +28,8 @@
     X(LEVEL_5, "--level-5", 12)                                                                    \
     X(LIGHT, "--light", 90)                                                                        \
     X(GLACIAL, "--glacial", 0)                                                                     \
-    X(SETTLING, "--settling", 0)
+    X(SETTLING, "--settling", 0)                                                                   \
+    X(UNLOGGED, "--unlogged", 0)
 
 enum sim_feature {
 #define SIM_FEATURE_ENUM(name, option, percent) SIM_FEATURE_##name,

@@ -9,6 +9,7 @@
  *               [--lineages]           disks are replaced, majorities lost, and old hosts return
  *               [--names]              a topic is deleted and used again during outages
  *               [--settling]           elections stop under a constant fault
+ *               [--unlogged]           soft offsets and lock renewals meet changes of leader
  *               [--history]            topics have their own retention, and are purged
  *               [--archive]            the nodes have an archive, in a store with faults
  *               [--lmqs]               some messages also go to LMQs
@@ -121,6 +122,10 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("unsafe recoveries", r->lineages.recoveries)                                                 \
     X("returns of removed hosts", r->lineages.returns)                                             \
     X("messages found again", r->lineages.found)                                                   \
+    X("renewals not logged", r->unlogged.renewals)                                                 \
+    X("locks of silent holders taken", r->unlogged.lapses)                                         \
+    X("failures that lost soft offsets", r->unlogged.repeats)                                      \
+    X("rewinds behind a former leader", r->unlogged.rewinds)                                       \
     X("elections under constant faults", r->settling_elections)                                    \
     X("deferred deletions", r->names.deletions)                                                    \
     X("deferred creations", r->names.creations)                                                    \

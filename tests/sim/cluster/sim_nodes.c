@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/sim_correct.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_tenants.h"
+#include "tests/sim/cluster/sim_unlogged.h"
 #include "tests/sim/os/sim_objects.h"
 #include "tests/sim/os/sim_thread.h"
 
@@ -276,6 +277,9 @@ static enum status load(struct settings *settings, const struct node *node, size
         SET("transactionTimeOut=%u", plan->transaction_timeout_ms);
     }
     SET("transactionCheckInterval=%u", plan->check_interval_ms);
+    if (plan->unlogged) {
+        SET("lockMaxLiveTime=%d", SIM_UNLOGGED_LEASE_MS);
+    }
     if (plan->correct) {
         SET("findingDelayMs=%d", SIM_CORRECT_FINDING_DELAY_MS);
     }

@@ -237,6 +237,8 @@ static void run_history(const struct sim_plan *plan, uint64_t seed, struct sim_r
         sim_objects_heal();
     } else if (plan->settling) {
         result->settling_elections = sim_settling_run(plan, seed);
+    } else if (plan->unlogged) {
+        result->unlogged = sim_unlogged_run(plan);
     } else if (plan->lineages) {
         result->lineages = sim_lineages_run(plan);
     } else if (plan->mirror) {
@@ -264,6 +266,9 @@ static void draw_plan(struct sim_plan *plan, const struct sim_run_options *optio
     }
     if (features & SIM_WITH(SETTLING)) {
         sim_plan_draw_settling(plan);
+    }
+    if (features & SIM_WITH(UNLOGGED)) {
+        sim_unlogged_draw(plan);
     }
     plan->agents = features & SIM_WITH(AGENTS);
     plan->archive = features & SIM_WITH(ARCHIVE);

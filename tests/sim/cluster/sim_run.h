@@ -14,6 +14,7 @@
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_record.h"
 #include "tests/sim/cluster/sim_tenants.h"
+#include "tests/sim/cluster/sim_unlogged.h"
 #include "tests/sim/os/sim_objects.h"
 
 struct sim_run_options {
@@ -48,6 +49,7 @@ struct sim_result {
     uint64_t frames_repaired;
     uint64_t stores_fetched; /* Without the log. */
     uint64_t settling_elections;
+    struct sim_unlogged_counts unlogged;
     uint64_t laggards;     /* Replicas that declined leadership because of what is to be applied. */
     uint64_t readers_sent; /* To followers, and */
     uint64_t readers_kept; /* by them. */

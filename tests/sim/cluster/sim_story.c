@@ -25,9 +25,9 @@ unsigned story_any_of(const struct node_set *nodes)
     return id;
 }
 
-static struct raftmq_response *call(struct raftmq_client *client, unsigned id, size_t group,
-                                    int32_t code, const struct raftmq_property *fields,
-                                    size_t count, struct slice body)
+struct raftmq_response *story_call(struct raftmq_client *client, unsigned id, size_t group,
+                                   int32_t code, const struct raftmq_property *fields, size_t count,
+                                   struct slice body)
 {
     char address[32];
     struct raftmq_response *response = NULL;
@@ -43,7 +43,7 @@ struct raftmq_response *story_invoke(struct raftmq_client *client, unsigned id, 
                                      int32_t code, const struct raftmq_property *fields,
                                      size_t count)
 {
-    return call(client, id, group, code, fields, count, (struct slice){0});
+    return story_call(client, id, group, code, fields, count, (struct slice){0});
 }
 
 bool story_send(struct raftmq_client *client, unsigned id, size_t group, uint64_t number)
@@ -61,8 +61,8 @@ bool story_send_padded(struct raftmq_client *client, unsigned id, size_t group, 
         {"a", "shop"}, {"b", STORY_TOPIC}, {"c", "TBW102"}, {"d", "1"},
         {"e", "0"},    {"f", "0"},         {"g", "1"},      {"h", "0"}};
     struct raftmq_response *response =
-        call(client, id, group, REQUEST_SEND_MESSAGE_V2, fields, sizeof fields / sizeof fields[0],
-             slice_of(body, sizeof number + padding));
+        story_call(client, id, group, REQUEST_SEND_MESSAGE_V2, fields,
+                   sizeof fields / sizeof fields[0], slice_of(body, sizeof number + padding));
     bool acknowledged = response != NULL && response->code == RESPONSE_SUCCESS;
     raftmq_response_free(response);
     return acknowledged;

@@ -15,6 +15,10 @@ struct raftmq_client *story_client_new(void);
 struct raftmq_response *story_invoke(struct raftmq_client *client, unsigned id, size_t group,
                                      int32_t code, const struct raftmq_property *fields,
                                      size_t count);
+/* The same with a body. */
+struct raftmq_response *story_call(struct raftmq_client *client, unsigned id, size_t group,
+                                   int32_t code, const struct raftmq_property *fields, size_t count,
+                                   struct slice body);
 /* True if it is acknowledged. It creates the topic if need be. */
 bool story_send(struct raftmq_client *client, unsigned id, size_t group, uint64_t number);
 /* The same with a body that is `padding` bytes longer. */
