@@ -77,6 +77,14 @@ static bool is_rewind(const struct broker *broker, const struct offset_commit *c
            commit->offset < last->carried;
 }
 
+/* Of a periodic commit. Any other one counts even if the state has its offset, because a lower
+ * offset may be on its way there. */
+static bool is_repeat(const struct offset_commit *commit, const struct queue_progress *last)
+{
+    return commit->offset == last->committed || commit->offset == last->carried ||
+           last->committed == 0;
+}
+
 enum status offset_set_propose(struct broker *broker, const struct offset_commit *commit,
                                bool periodic, const struct waiter *waiter)
 {
@@ -89,9 +97,7 @@ enum status offset_set_propose(struct broker *broker, const struct offset_commit
         machine_queue_find(broker->machine, commit->topic, commit->queue_id);
     struct queue_progress *last = traffic_progress(&broker->traffic, commit->group, queue);
     bool goes_back = is_rewind(broker, commit, last);
-    // Anything else is logged, because a lower offset may be on its way to our state.
-    bool repeats = periodic ? commit->offset == last->committed ||
-                                  commit->offset == last->carried || last->committed == 0
+    bool repeats = periodic ? is_repeat(commit, last)
                             : commit->offset == last->committed && broker_leads(broker);
     // A follower may not have applied a higher commit yet, so it lets apply compare the two. A
     // periodic commit comes again, and would then be logged each time.
@@ -131,8 +137,10 @@ enum status offset_set_oneway(struct broker *broker, struct channel *channel,
             traffic_progress(&broker->traffic, commit->group,
                              machine_queue_find(broker->machine, commit->topic, commit->queue_id));
         bool goes_back = is_rewind(broker, commit, last);
+        bool only_raises = periodic && !goes_back &&
+                           (is_repeat(commit, last) || !is_settled(broker->machine, commit));
         if (progress_pass_on(broker, channel, commit,
-                             periodic && !goes_back ? PASSED_ON_PROGRESS : PASSED_ON_COMMIT)) {
+                             only_raises ? PASSED_ON_PROGRESS : PASSED_ON_COMMIT)) {
             last->committed = commit->offset;
             last->carried = goes_back ? 0 : last->carried;
             return STATUS_OK;
