@@ -25,4 +25,5 @@ include(integration/member.cmake)
 # What the integration and interop tests run.
 add_custom_target(test_programs)
 add_dependencies(test_programs programs libraftmq client_member packaged_client archive_tool
+                 fleet_client
                  apache_client raftmq_store_faults)

@@ -27,3 +27,10 @@ endif()
 add_library(raftmq_memory_counts MODULE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/memory_counts.c)
 target_compile_definitions(raftmq_memory_counts PRIVATE _GNU_SOURCE)
 target_compile_options(raftmq_memory_counts PRIVATE -fno-builtin)
+
+# Also run by tests/integration/test_sizing.py.
+file(GLOB FLEET_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/fleet/*.c)
+add_executable(fleet_client ${FLEET_SOURCES} ${CMAKE_SOURCE_DIR}/admin/bench/histogram.c)
+target_compile_options(fleet_client PRIVATE ${RAFTMQ_WARNINGS})
+target_link_libraries(fleet_client PRIVATE raftmq_net raftmq_remoting raftmq_base m)
+set_target_properties(fleet_client PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
