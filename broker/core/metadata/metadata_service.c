@@ -44,7 +44,7 @@ static void on_close(struct broker *broker)
     topic_changes_close(&state->topic_changes);
     queue_drains_free(state->queue_drains);
     state->queue_drains = NULL;
-    free(broker->route_changes);
+    route_changes_free(broker->route_changes);
     broker->route_changes = NULL;
 }
 

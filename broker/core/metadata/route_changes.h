@@ -4,9 +4,12 @@
 #ifndef BROKER_CORE_METADATA_ROUTE_CHANGES_H
 #define BROKER_CORE_METADATA_ROUTE_CHANGES_H
 
+#include "common/base/limits.h"
 #include "common/base/name.h"
 
-enum { ROUTE_CHANGES_KEPT = 256 };
+/* A longer list of changes makes the leader register all topics. With a sixteenth of TOPICS_MAX,
+ * that is never more than 16 topics for each change. */
+enum { ROUTE_CHANGES_KEPT = LIMITS_PICK(TOPICS_MAX / 16, 256) };
 
 struct broker;
 
@@ -15,8 +18,10 @@ struct route_changes {
     /* The number of route changes that are not in the log, and so are not counted by the topic
      * table's version. */
     uint64_t unlogged;
-    struct name topics[ROUTE_CHANGES_KEPT];
+    char *topics[ROUTE_CHANGES_KEPT]; /* Owned; NULL until used. */
 };
+
+void route_changes_free(struct route_changes *changes);
 
 enum route_change { ROUTE_CHANGE_LOGGED, ROUTE_CHANGE_UNLOGGED };
 

@@ -380,6 +380,8 @@ static void all_topics_are_sent_whenever_changes_are_not_enough(void **state)
     registrar_soon(stage.registrar);
     assert_int_equal(topics_sent_in(&stage, 1000), all_topics(&stage));
     assert_true(stage.seen.counter > counter);
+    create_topics(&stage, "list", 1000);
+    assert_int_equal(topics_sent_in(&stage, 2000), 1000);
     create_topics(&stage, "many", ROUTE_CHANGES_KEPT + 1);
     assert_int_equal(topics_sent_in(&stage, 2000), all_topics(&stage));
     stage_close(&stage);
