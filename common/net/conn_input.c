@@ -71,7 +71,12 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
         return;
     }
     if (size < 0) {
-        conn_lost(conn, size == UV_EOF ? STATUS_OK : STATUS_CONNECTION_LOST);
+        enum status why = size == UV_EOF ? STATUS_OK : STATUS_CONNECTION_LOST;
+        if (conn_turn_defers_close(conn, why)) {
+            conn_update_reading(conn);
+        } else {
+            conn_lost(conn, why);
+        }
         return;
     }
     struct buf *to = conn->session == NULL ? &conn->in : &conn->encrypted;

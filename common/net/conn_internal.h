@@ -14,6 +14,7 @@ enum { CONN_HANDLE_COUNT = 3 };
 enum conn_input {
     CONN_FLOWING,
     CONN_AWAITS_TURN,
+    CONN_AWAITS_CLOSE, /* Its peer has hung up, see conn_turn_defers_close(). */
     CONN_AWAITS_MEMORY,
     CONN_AWAITS_LOGIN,
     CONN_AWAITS_OWNER
@@ -107,6 +108,9 @@ bool conn_login_allowed(struct conn *conn);
 
 struct conn_turns *conn_turns_open(uv_loop_t *loop);
 void conn_turns_close(struct conn_turns *turns);
+/* For a connection whose peer has hung up. Returns true if this loop iteration has closed enough of
+ * those: the caller then stops reading, and a later iteration closes it. */
+bool conn_turn_defers_close(struct conn *conn, enum status why);
 /* Bracket a request. False: it has to wait, and input resumes by itself. */
 bool conn_turn_begin(struct conn *conn);
 void conn_turn_end(struct conn *conn);

@@ -15,6 +15,9 @@ enum {
      * code runs. */
     REQUEST_MIN_NS = LIMITS_PICK(1, 100 * 1000),
     TRUSTED_WEIGHT = 16,
+    /* Hang-ups in one loop iteration. Closing a whole fleet at once outlasts an election timeout.
+     */
+    CLOSES_MAX = 128,
 };
 
 struct conn_turns {
@@ -22,6 +25,8 @@ struct conn_turns {
      * with no connection waiting. */
     uv_idle_t next;
     struct heap waiting;
+    struct heap hung_up; /* Those in CONN_AWAITS_CLOSE. */
+    size_t closes;       /* Hang-ups handled in this loop iteration. */
     uint64_t sequence;
     uint64_t iteration;
     uint64_t spent_ns; /* Time spent on requests in this loop iteration. */
@@ -36,7 +41,12 @@ static void on_iteration(uv_idle_t *idle)
     uint64_t end = turns->sequence;
     turns->iteration++;
     turns->spent_ns = 0;
-    if (turns->waiting.count == 0) {
+    for (turns->closes = 0; turns->closes < CLOSES_MAX && turns->hung_up.count > 0;
+         turns->closes++) {
+        struct conn *conn = CONTAINER_OF(heap_first(&turns->hung_up), struct conn, in_line);
+        conn_close(conn, conn->why);
+    }
+    if (turns->waiting.count == 0 && turns->closes == 0) {
         turns->virtual_ns = turns->highest_ns;
         uv_idle_stop(idle);
     }
@@ -63,6 +73,7 @@ static void on_closed(uv_handle_t *handle)
 {
     struct conn_turns *turns = handle->data;
     heap_close(&turns->waiting);
+    heap_close(&turns->hung_up);
     free(turns);
 }
 
@@ -74,10 +85,29 @@ void conn_turns_close(struct conn_turns *turns)
 
 void conn_turn_cancel(struct conn *conn)
 {
-    if (conn->input == CONN_AWAITS_TURN) {
-        heap_remove(&conn->share->turns->waiting, &conn->in_line);
+    if (conn->input == CONN_AWAITS_TURN || conn->input == CONN_AWAITS_CLOSE) {
+        struct conn_turns *turns = conn->share->turns;
+        heap_remove(conn->input == CONN_AWAITS_TURN ? &turns->waiting : &turns->hung_up,
+                    &conn->in_line);
         conn->input = CONN_FLOWING;
     }
+}
+
+bool conn_turn_defers_close(struct conn *conn, enum status why)
+{
+    if (conn->share == NULL || !conn->accepted || conn->trusted || conn->input != CONN_FLOWING) {
+        return false;
+    }
+    struct conn_turns *turns = conn->share->turns;
+    uv_idle_start(&turns->next, on_iteration);
+    if (turns->closes < CLOSES_MAX) {
+        turns->closes++;
+        return false;
+    }
+    conn->input = CONN_AWAITS_CLOSE;
+    conn->why = why;
+    heap_put(&turns->hung_up, &conn->in_line, 0, turns->sequence++);
+    return true;
 }
 
 bool conn_turn_begin(struct conn *conn)

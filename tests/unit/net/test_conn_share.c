@@ -7,7 +7,7 @@
 #include <netinet/in.h>
 #include <unistd.h>
 
-enum { LOOPBACK = 0x7F000001, CLIENTS_MAX = 32, MIB = 1024 * 1024, DEADLINE_MS = 60000 };
+enum { LOOPBACK = 0x7F000001, CLIENTS_MAX = 300, MIB = 1024 * 1024, DEADLINE_MS = 60000 };
 enum { LIGHT = 1, HEAVY, LARGE_RESPONSE, WRONG_SECRET }; /* Request codes. */
 
 static struct server {
@@ -172,11 +172,28 @@ static void failed_logins_are_checked_slowly_and_others_go_on(void **state)
     RUN_UNTIL(server.served[LIGHT] == 1);
 }
 
+static void a_crowd_that_hangs_up_is_closed_in_several_iterations(void **state)
+{
+    (void)state;
+    while (server.socket_count < CLIENTS_MAX) {
+        dial();
+    }
+    while (server.socket_count > 0) {
+        close(server.sockets[--server.socket_count]);
+    }
+    while (server.open > 0) {
+        size_t before = server.open;
+        uv_run(&server.loop, UV_RUN_NOWAIT);
+        assert_in_range(before - server.open, 0, CLIENTS_MAX / 2);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(an_iteration_is_bounded_and_a_light_connection_goes_first),
+        TEST(a_crowd_that_hangs_up_is_closed_in_several_iterations),
         TEST(unread_output_has_a_budget_that_is_taken_back),
         TEST(failed_logins_are_checked_slowly_and_others_go_on),
     };
