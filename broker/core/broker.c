@@ -322,6 +322,7 @@ static void on_topic_changed(void *context, const struct topic *topic, bool dele
 
 void broker_turn_end(struct broker *broker)
 {
+    wait_lists_turn(broker);
     EACH_SERVICE(turn, broker);
     access_evict_revoked(broker);
     consumer_notices_turn(broker);
@@ -373,10 +374,11 @@ void broker_tick(struct broker *broker)
     pack_cache_tick(broker->pack_cache);
     count_day(broker);
     if (now - broker->expired_ms >= EXPIRE_PERIOD_MS) {
-        broker->expired_ms = now;
         uint64_t expiry = broker->settings->channel_expiry_ms;
-        channels_expire(&broker->channels, now > expiry ? now - expiry : 0,
-                        consumer_notices_members, broker);
+        bool done = channels_expire(&broker->channels, now > expiry ? now - expiry : 0,
+                                    consumer_notices_members, broker);
+        broker->expired_ms = done ? now : broker->expired_ms;
+        broker->tick_stepped |= !done;
     }
     if (broker_leads(broker) && now - broker->ticked_ms >= CLOCK_TICK_PERIOD_MS) {
         broker->ticked_ms = now;

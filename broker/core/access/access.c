@@ -158,14 +158,20 @@ void access_evict_revoked(struct broker *broker)
 {
     struct access *access = broker->access;
     uint64_t version = machine_users_version(broker->machine);
-    if (access->checked_version == version && !access->plain_changed) {
-        return;
+    bool changed = access->checked_version != version || access->plain_changed;
+    struct channels *channels = &broker->channels;
+    // A walk is finished first, or frequent changes would keep it from the newest channels.
+    if (changed && channels->walks[WALK_EVICT] == NULL) {
+        access->checked_version = version;
+        access->plain_changed = false;
+        channels_walk_begin(channels, WALK_EVICT);
     }
-    access->checked_version = version;
-    access->plain_changed = false;
-    MAP_FOREACH(node, &broker->channels.by_id)
-    {
-        struct channel *channel = CONTAINER_OF(node, struct channel, node);
+    for (size_t i = 0; channels->walks[WALK_EVICT] != NULL; i++) {
+        if (i == CHANNELS_PER_TURN_MAX) {
+            broker->ports->turn_again(broker->ports->context);
+            return;
+        }
+        struct channel *channel = channels_walk_next(channels, WALK_EVICT);
         if (is_revoked(broker, &channel->principal)) {
             channels_leave_all(&broker->channels, channel, consumer_notices_members, broker);
             channel->principal.kind = PRINCIPAL_ANONYMOUS;

@@ -22,6 +22,8 @@ static struct slice id_key(const uint64_t *id)
 void channels_init(struct channels *channels, const struct transport_ports *transport)
 {
     *channels = (struct channels){.transport = transport, .next_id = 1};
+    list_init(&channels->orphaned_waits);
+    list_init(&channels->orphaned_left_pulls);
 }
 
 void channels_close(struct channels *channels)
@@ -89,6 +91,23 @@ struct channel *channels_find(const struct channels *channels, uint64_t id)
     return node == NULL ? NULL : CONTAINER_OF(node, struct channel, node);
 }
 
+void channels_walk_begin(struct channels *channels, enum channel_walk walk)
+{
+    struct map_node *first = map_first(&channels->by_id);
+    channels->walks[walk] = first == NULL ? NULL : CONTAINER_OF(first, struct channel, node);
+}
+
+struct channel *channels_walk_next(struct channels *channels, enum channel_walk walk)
+{
+    struct channel *channel = channels->walks[walk];
+    if (channel != NULL) {
+        struct list *next = channel->node.order.next;
+        channels->walks[walk] =
+            next == &channels->by_id.order ? NULL : CONTAINER_OF(next, struct channel, node.order);
+    }
+    return channel;
+}
+
 struct holder *channel_holder(struct channels *channels, struct channel *channel)
 {
     if (channel->holder == NULL) {
@@ -135,7 +154,7 @@ void channels_drop(struct channels *channels, struct channel *channel, channels_
         struct channel *remote = CONTAINER_OF(channel->remotes.next, struct channel, behind);
         channels_drop(channels, remote, changed, context);
     }
-    wait_lists_drop_channel(channel);
+    wait_lists_drop_channel(channels, channel);
     channels_leave_all(channels, channel, changed, context);
     channel_free(channels, channel);
 }
@@ -153,6 +172,11 @@ void channels_leave_all(struct channels *channels, struct channel *channel,
 static void channel_free(struct channels *channels, struct channel *channel)
 {
     ASSERT(list_empty(&channel->waits) && list_empty(&channel->left_pulls));
+    for (enum channel_walk walk = 0; walk < CHANNEL_WALK_COUNT; walk++) {
+        if (channels->walks[walk] == channel) {
+            channels_walk_next(channels, walk);
+        }
+    }
     list_remove(&channel->full);
     list_remove(&channel->in_stalled);
     holder_release(channel->holder);
@@ -334,28 +358,23 @@ static void subscription_free(struct channels *channels, struct client_group *gr
     free(subscription);
 }
 
-static void expire_kind(struct channels *channels, struct map *groups, uint64_t before_ms,
-                        channels_changed_cb *changed, void *context)
+bool channels_expire(struct channels *channels, uint64_t before_ms, channels_changed_cb *changed,
+                     void *context)
 {
-    MAP_FOREACH(node, groups)
-    {
-        struct client_group *group = CONTAINER_OF(node, struct client_group, node);
-        size_t left = group->member_count; // The last one to go frees the group.
-        for (struct list *at = group->members.next, *next; left > 0; at = next, left--) {
-            next = at->next;
-            struct membership *membership = CONTAINER_OF(at, struct membership, in_group);
+    if (channels->walks[WALK_EXPIRE] == NULL) {
+        channels_walk_begin(channels, WALK_EXPIRE);
+    }
+    for (size_t i = 0; i < CHANNELS_PER_TURN_MAX && channels->walks[WALK_EXPIRE] != NULL; i++) {
+        struct channel *channel = channels_walk_next(channels, WALK_EXPIRE);
+        LIST_FOREACH(at, &channel->memberships)
+        {
+            struct membership *membership = CONTAINER_OF(at, struct membership, in_channel);
             if (membership->seen_ms < before_ms) {
                 membership_end(channels, membership, changed, context);
             }
         }
     }
-}
-
-void channels_expire(struct channels *channels, uint64_t before_ms, channels_changed_cb *changed,
-                     void *context)
-{
-    expire_kind(channels, &channels->producers, before_ms, changed, context);
-    expire_kind(channels, &channels->consumers, before_ms, changed, context);
+    return channels->walks[WALK_EXPIRE] == NULL;
 }
 
 /* `known` is what there is for the topic; NULL. */

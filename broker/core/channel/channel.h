@@ -166,6 +166,10 @@ struct client_group {
     uint64_t clients_told; /* and a digest of the clients that were there. */
 };
 
+/* The jobs that visit all channels, at most CHANNELS_PER_TURN_MAX in one loop iteration. */
+enum channel_walk { WALK_EXPIRE, WALK_ANNOUNCE, WALK_EVICT, CHANNEL_WALK_COUNT };
+enum { CHANNELS_PER_TURN_MAX = 1024 };
+
 struct channels {
     const struct transport_ports *transport;
     struct map by_id;
@@ -179,6 +183,11 @@ struct channels {
     struct map users; /* struct holder */
     size_t promised;  /* By all channels. */
     uint64_t next_id;
+    struct channel *walks[CHANNEL_WALK_COUNT]; /* The next channel of each; NULL: it has ended. */
+    /* The `waits` and `left_pulls` of closed channels, until wait_list.c has abandoned them. */
+    struct list orphaned_waits;
+    struct list orphaned_left_pulls;
+    size_t abandoned; /* Long polls, in this loop iteration. */
 };
 
 void channels_init(struct channels *channels, const struct transport_ports *transport);
@@ -195,6 +204,11 @@ struct channel *channels_open_remote(struct channels *channels, struct channel *
 struct channel *channels_find_remote(const struct channels *channels, const struct channel *via,
                                      uint64_t via_id);
 struct channel *channels_find(const struct channels *channels, uint64_t id);
+
+/* Starts a walk again at the oldest channel. Channels may open and close during it. */
+void channels_walk_begin(struct channels *channels, enum channel_walk walk);
+/* Returns the walk's next channel, or NULL at its end. */
+struct channel *channels_walk_next(struct channels *channels, enum channel_walk walk);
 
 /* What it holds of shared resources. That counts for the user of its first such request. */
 struct holder *channel_holder(struct channels *channels, struct channel *channel);
@@ -231,8 +245,9 @@ bool channels_leave(struct channels *channels, struct channel *channel, enum mem
 void channels_leave_all(struct channels *channels, struct channel *channel,
                         channels_changed_cb *changed, void *context);
 
-/* Remove memberships not renewed since `before_ms`. */
-void channels_expire(struct channels *channels, uint64_t before_ms, channels_changed_cb *changed,
+/* Remove memberships not renewed since `before_ms`, from some channels in each call. Returns true
+ * if it has reached the last channel; the next call then starts again. */
+bool channels_expire(struct channels *channels, uint64_t before_ms, channels_changed_cb *changed,
                      void *context);
 
 struct client_group *channels_group(const struct channels *channels, enum member_kind kind,

@@ -49,6 +49,19 @@ bool wait_list_has_room(const struct wait_list *list, struct channel *channel)
                            broker->settings->held_pulls_max);
 }
 
+bool wait_list_reject_if_full(const struct wait_list *list, const struct reply_to *to)
+{
+    struct channel *channel = channels_find(&list->broker->channels, to->channel_id);
+    // A dismissed client should poll again at once, at the next holder of its address.
+    if (channel == NULL || channel->handover.state == HANDOVER_DISMISSED ||
+        wait_list_has_room(list, channel)) {
+        return false;
+    }
+    broker_reply_status(list->broker, to, STATUS_OVERLOADED,
+                        "no new message, and maxHeldPulls is reached; try again later");
+    return true;
+}
+
 struct wait_place *wait_list_find(const struct wait_list *list, struct slice key)
 {
     struct map_node *node = map_find(&list->places, key);
@@ -110,6 +123,17 @@ struct wait_entry *wait_list_first_due(const struct wait_list *list, uint64_t no
                                                : NULL;
 }
 
+struct wait_entry *wait_list_next_due(struct wait_list *list, uint64_t now_ms, size_t taken)
+{
+    struct wait_entry *due = wait_list_first_due(list, now_ms);
+    list->overdue = due != NULL && taken >= WAITS_PER_TURN_MAX;
+    if (list->overdue) {
+        list->broker->ports->turn_again(list->broker->ports->context);
+        return NULL;
+    }
+    return due;
+}
+
 void wait_lists_expire_channel(struct channel *channel)
 {
     LIST_FOREACH(at, &channel->waits)
@@ -120,10 +144,40 @@ void wait_lists_expire_channel(struct channel *channel)
     }
 }
 
-void wait_lists_drop_channel(struct channel *channel)
+static void abandon_some(struct channels *channels)
 {
-    while (!list_empty(&channel->waits)) {
-        struct wait_entry *entry = CONTAINER_OF(channel->waits.next, struct wait_entry, at_channel);
+    struct list *orphans = &channels->orphaned_waits;
+    for (; !list_empty(orphans) && channels->abandoned < WAITS_PER_TURN_MAX;
+         channels->abandoned++) {
+        struct wait_entry *entry = CONTAINER_OF(orphans->next, struct wait_entry, at_channel);
         entry->list->abandon(entry);
+    }
+}
+
+/* Moves all nodes of `from` to the end of `to`, in constant time. */
+static void move_all(struct list *to, struct list *from)
+{
+    if (!list_empty(from)) {
+        from->next->prev = to->prev;
+        to->prev->next = from->next;
+        from->prev->next = to;
+        to->prev = from->prev;
+        list_init(from);
+    }
+}
+
+void wait_lists_drop_channel(struct channels *channels, struct channel *channel)
+{
+    move_all(&channels->orphaned_waits, &channel->waits);
+    move_all(&channels->orphaned_left_pulls, &channel->left_pulls);
+    abandon_some(channels);
+}
+
+void wait_lists_turn(struct broker *broker)
+{
+    abandon_some(&broker->channels);
+    broker->channels.abandoned = 0;
+    if (!list_empty(&broker->channels.orphaned_waits)) {
+        broker->ports->turn_again(broker->ports->context);
     }
 }

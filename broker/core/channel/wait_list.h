@@ -12,6 +12,10 @@
 #include "common/base/heap.h"
 #include "common/base/map.h"
 
+/* The most requests that one loop iteration expires, examines or abandons in one go: a few
+ * milliseconds of work. */
+enum { WAITS_PER_TURN_MAX = 1024 };
+
 /* The requests that wait under one key. The list allocates a place for its first request, and frees
  * it with the last. To keep more data per place, the list's owner makes this the first member of
  * its own struct. */
@@ -34,7 +38,7 @@ struct wait_entry {
     struct holder *holder;
 };
 
-/* Called when a waiting request's channel closes. It must call wait_list_remove(), and must not
+/* Called once a waiting request's channel has closed. It must call wait_list_remove(), and must not
  * respond. */
 typedef void wait_abandon_cb(struct wait_entry *entry);
 
@@ -47,6 +51,7 @@ struct wait_list {
     struct heap due;   /* All waiting requests by deadline (wait_entry.timer). */
     struct list woken; /* The places that were woken, in that order (wait_place.woken). */
     uint64_t arrivals;
+    bool overdue; /* wait_list_next_due() has left requests for the next loop iteration. */
 };
 
 /* place_size is the size of the caller's struct that begins with a struct wait_place. Its other
@@ -63,6 +68,9 @@ uint64_t wait_deadline_ms(const struct broker *broker, const struct request *req
 
 /* Whether one more request of the channel may wait. `channel` is NULL if it has closed. */
 bool wait_list_has_room(const struct wait_list *list, struct channel *channel);
+/* If maxHeldPulls keeps a request from waiting, responds with SYSTEM_BUSY and returns true. Stock
+ * clients back off after an error, but repeat an empty poll at once. */
+bool wait_list_reject_if_full(const struct wait_list *list, const struct reply_to *to);
 /* Makes a request wait under `key`, behind earlier ones, until the monotonic time until_ms. Copies
  * the key. The caller must have checked wait_list_has_room(), and that the broker is not
  * stopping. */
@@ -78,11 +86,23 @@ void wait_list_wake(struct wait_list *list, struct wait_place *place);
 /* Returns the request with the earliest deadline, and leaves it in the list. Returns NULL if no
  * deadline has passed at the monotonic time now_ms. Equal deadlines come in order of arrival. */
 struct wait_entry *wait_list_first_due(const struct wait_list *list, uint64_t now_ms);
+/* The same for a caller that has taken `taken` requests in this loop iteration. At
+ * WAITS_PER_TURN_MAX it returns NULL, sets `overdue`, and asks for another iteration. */
+struct wait_entry *wait_list_next_due(struct wait_list *list, uint64_t now_ms, size_t taken);
 
 /* Makes a channel's requests in all lists due at once. */
 void wait_lists_expire_channel(struct channel *channel);
-/* Abandons a channel's requests in all lists. */
-void wait_lists_drop_channel(struct channel *channel);
+/* Abandons a channel's requests in all lists. Those beyond WAITS_PER_TURN_MAX stay in their lists
+ * for some more iterations, so a list's owner can meet a request whose channel is gone. */
+void wait_lists_drop_channel(struct channels *channels, struct channel *channel);
+/* Goes on abandoning them. Call it at the end of each loop iteration. */
+void wait_lists_turn(struct broker *broker);
+
+/* The request at an index below wait_list_count(), in no order. */
+static inline const struct wait_entry *wait_list_at(const struct wait_list *list, size_t index)
+{
+    return CONTAINER_OF(list->due.nodes[index], struct wait_entry, timer);
+}
 
 static inline size_t wait_list_count(const struct wait_list *list)
 {

@@ -64,6 +64,7 @@ void pops_init(struct pops *pops, struct broker *broker)
     *pops = (struct pops){.broker = broker};
     wait_list_init(&pops->waits, broker, SHARE_POPS, sizeof(struct parked_topic), abandon);
     list_init(&pops->again);
+    list_init(&pops->unscanned);
 }
 
 void pops_close(struct pops *pops)
@@ -376,9 +377,27 @@ static void park(struct pops *pops, struct pop *pop, bool again)
     parked->group = group_enter(topic, &pop->group);
 }
 
+static struct wait_entry *entry_of(struct list *at_place)
+{
+    return CONTAINER_OF(at_place, struct wait_entry, at_place);
+}
+
+/* Takes a pop out of what remains of the scan. */
+static void scan_pass(struct pops *pops, const struct wait_entry *entry)
+{
+    if (entry == pops->scan_next && entry == pops->scan_last) {
+        pops->scan_next = pops->scan_last = NULL;
+    } else if (entry == pops->scan_next) {
+        pops->scan_next = entry_of(entry->at_place.next);
+    } else if (entry == pops->scan_last) {
+        pops->scan_last = entry_of(entry->at_place.prev);
+    }
+}
+
 /* Unlink and free. Gives the pop back. */
 static struct pop unpark(struct parked_pop *parked)
 {
+    scan_pass(CONTAINER_OF(parked->entry.list, struct pops, waits), &parked->entry);
     struct pop pop = parked->pop;
     group_leave(topic_of(parked->entry.place), parked->group);
     wait_list_remove(&parked->entry);
@@ -412,55 +431,94 @@ void pops_on_topic_grown(struct pops *pops, struct slice topic)
     wake(pops, topic);
 }
 
-/* Look for each that waits at a topic, the longest first. If there is nothing for one, whichever
- * the queue, there is nothing for others of its group. */
-static void look_again(struct pops *pops, struct parked_topic *topic)
+/* If there is nothing for a pop, whichever the queue, there is nothing for others of its group. */
+static void look_again(struct pops *pops, struct parked_pop *parked)
 {
     struct pop_choice choice;
-    size_t left = 0;
-    LIST_FOREACH(at, &topic->place.entries)
-    {
-        left++; // The last one to go frees the topic, so its list cannot be the loop's end.
+    struct parked_topic *topic = topic_of(parked->entry.place);
+    struct parked_group *group = parked->group;
+    uint64_t look = topic->look;
+    bool full = false;
+    if (group->nothing == look ||
+        channels_find(&pops->broker->channels, parked->pop.to.channel_id) == NULL) {
+        return;
     }
-    topic->again = false;
-    uint64_t look = ++topic->look;
-    for (struct list *at = topic->place.entries.next, *next; left > 0; at = next, left--) {
-        next = at->next;
-        struct parked_pop *parked = CONTAINER_OF(at, struct parked_pop, entry.at_place);
-        struct parked_group *group = parked->group;
-        bool full = false;
-        if (group->nothing == look) {
-            continue;
+    if (parked->pop.purpose == POP_TO_TELL && group->told == look) {
+        topic->again = true;
+        return;
+    }
+    struct store_probe probe;
+    uint32_t turn = next_turn(pops, &parked->pop);
+    store_probe_begin(pops->broker, &probe);
+    bool chosen = choose(pops, &parked->pop, turn, &choice, &full);
+    if (!store_probe_end(pops->broker, &probe)) {
+        struct pop cold = unpark(parked);
+        serve_from(pops, &cold, turn);
+        return;
+    }
+    if (chosen && !has_room(pops, &parked->pop, &choice)) {
+        topic->again = true;
+        return;
+    }
+    if (chosen) {
+        group->told = parked->pop.purpose == POP_TO_TELL ? look : group->told;
+        struct pop pop = unpark(parked);
+        serve_choice(pops, &pop, &choice);
+        return;
+    }
+    topic->again |= full;
+    if (parked->pop.queue_id < 0 && parked->pop.origin == 0 && parked->pop.rank_min <= 0 &&
+        !topic->ordered) {
+        group->nothing = look;
+    }
+}
+
+/* Scans the pops of each woken topic, oldest first. A topic that is woken meanwhile gets another
+ * scan in a later loop iteration. */
+static void scan_woken(struct pops *pops)
+{
+    while (!list_empty(&pops->waits.woken)) {
+        list_append(&pops->unscanned, list_pop(&pops->waits.woken));
+    }
+    for (size_t i = 0; pops->scan_next != NULL || !list_empty(&pops->unscanned); i++) {
+        if (i == WAITS_PER_TURN_MAX) {
+            pops->broker->ports->turn_again(pops->broker->ports->context);
+            return;
         }
-        if (parked->pop.purpose == POP_TO_TELL && group->told == look) {
-            topic->again = true;
-            continue;
+        if (pops->scan_next == NULL) {
+            struct parked_topic *topic =
+                CONTAINER_OF(list_pop(&pops->unscanned), struct parked_topic, place.woken);
+            topic->again = false;
+            topic->look++;
+            pops->scan_next = entry_of(topic->place.entries.next);
+            pops->scan_last = entry_of(topic->place.entries.prev);
         }
-        struct store_probe probe;
-        uint32_t turn = next_turn(pops, &parked->pop);
-        store_probe_begin(pops->broker, &probe);
-        bool chosen = choose(pops, &parked->pop, turn, &choice, &full);
-        if (!store_probe_end(pops->broker, &probe)) {
-            struct pop cold = unpark(parked);
-            serve_from(pops, &cold, turn);
-            continue;
-        }
-        if (chosen && !has_room(pops, &parked->pop, &choice)) {
-            topic->again = true;
-            continue;
-        }
-        if (chosen) {
-            group->told = parked->pop.purpose == POP_TO_TELL ? look : group->told;
-            struct pop pop = unpark(parked);
-            serve_choice(pops, &pop, &choice);
-            continue;
-        }
-        topic->again |= full;
-        if (parked->pop.queue_id < 0 && parked->pop.origin == 0 && parked->pop.rank_min <= 0 &&
-            !topic->ordered) {
-            group->nothing = look;
+        struct wait_entry *entry = pops->scan_next;
+        scan_pass(pops, entry);
+        look_again(pops, CONTAINER_OF(entry, struct parked_pop, entry));
+    }
+}
+
+/* Responds to the pops that are due. On a replica that no longer leads, all are. */
+static void expire(struct pops *pops, uint64_t now_ms)
+{
+    uint64_t until_ms = broker_leads(pops->broker) ? now_ms : UINT64_MAX;
+    struct wait_entry *due;
+    for (size_t i = 0; (due = wait_list_next_due(&pops->waits, until_ms, i)) != NULL; i++) {
+        struct pop pop = unpark(CONTAINER_OF(due, struct parked_pop, entry));
+        if (broker_leads(pops->broker)) {
+            answer_none(pops, &pop);
+        } else {
+            pop_answer_none(pops->broker, &pop, RESPONSE_POLLING_TIMEOUT);
+            message_filter_release(pop.filter);
         }
     }
+}
+
+struct slice pops_group_at(const struct pops *pops, size_t index)
+{
+    return name_slice(
+        &CONTAINER_OF(wait_list_at(&pops->waits, index), struct parked_pop, entry)->pop.group);
 }
 
 size_t pops_waiting(const struct pops *pops, struct slice group, struct slice name,
@@ -492,13 +550,11 @@ void pops_turn(struct pops *pops)
         pops_serve(pops, &repeating->pop);
         free(repeating);
     }
-    struct list woken;
-    list_init(&woken);
-    while (!list_empty(&pops->waits.woken)) {
-        list_append(&woken, list_pop(&pops->waits.woken));
+    if (pops->waits.overdue) {
+        expire(pops, clock_monotonic_ms(pops->broker->ports->clock));
     }
-    while (!list_empty(&woken)) {
-        look_again(pops, CONTAINER_OF(list_pop(&woken), struct parked_topic, place.woken));
+    if (broker_leads(pops->broker)) {
+        scan_woken(pops);
     }
 }
 
@@ -519,10 +575,7 @@ static bool topic_is_due(const struct pops *pops, const struct parked_topic *top
 
 void pops_tick(struct pops *pops, uint64_t now_ms)
 {
-    for (struct wait_entry *due; (due = wait_list_first_due(&pops->waits, now_ms)) != NULL;) {
-        struct pop pop = unpark(CONTAINER_OF(due, struct parked_pop, entry));
-        answer_none(pops, &pop);
-    }
+    expire(pops, now_ms);
     MAP_FOREACH(at, &pops->waits.places)
     {
         struct parked_topic *topic = CONTAINER_OF(at, struct parked_topic, place.node);
@@ -534,9 +587,5 @@ void pops_tick(struct pops *pops, uint64_t now_ms)
 
 void pops_on_deposed(struct pops *pops)
 {
-    for (struct wait_entry *due; (due = wait_list_first_due(&pops->waits, UINT64_MAX)) != NULL;) {
-        struct pop pop = unpark(CONTAINER_OF(due, struct parked_pop, entry));
-        pop_answer_none(pops->broker, &pop, RESPONSE_POLLING_TIMEOUT);
-        message_filter_release(pop.filter);
-    }
+    expire(pops, UINT64_MAX);
 }

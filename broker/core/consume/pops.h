@@ -27,6 +27,10 @@ struct pops {
     struct map lanes;       /* Of pop_take.h */
     struct list again;      /* struct repeating */
     uint32_t turn;          /* Which queue is looked at first. */
+    /* The scan of woken topics, which may take several loop iterations. */
+    struct list unscanned;        /* wait_place.woken */
+    struct wait_entry *scan_next; /* In the topic that is being scanned; NULL between topics. */
+    struct wait_entry *scan_last; /* Pops that were parked during the scan come after it. */
 };
 
 void pops_init(struct pops *pops, struct broker *broker);
@@ -40,6 +44,9 @@ void pops_serve(struct pops *pops, struct pop *pop);
  * do not count. */
 size_t pops_waiting(const struct pops *pops, struct slice group, struct slice topic,
                     int32_t queue_id);
+
+/* The consumer group of the pop that wait_list_at() gives. Borrows. */
+struct slice pops_group_at(const struct pops *pops, size_t index);
 
 /* Queues of a topic have new messages, or an offset was reset. */
 void pops_on_topic_grown(struct pops *pops, struct slice topic);

@@ -174,6 +174,11 @@ static void conclude(struct pulls *pulls, struct pull *pull, const struct pull_f
         message_filter_release(pull->filter);
         return;
     }
+    if (found->code == PULL_NOT_FOUND && pull->suspend && !pull->parked &&
+        wait_list_reject_if_full(&pulls->waits, &pull->to)) {
+        message_filter_release(pull->filter);
+        return;
+    }
     if (found->code == PULL_UNREADABLE) {
         refuse(pulls->broker, pull, found->status);
         message_filter_release(pull->filter);
@@ -402,6 +407,12 @@ static struct parked_queue *queue_of(struct wait_place *place)
     return CONTAINER_OF(place, struct parked_queue, place);
 }
 
+struct slice pulls_group_at(const struct pulls *pulls, size_t index)
+{
+    return name_slice(
+        &CONTAINER_OF(wait_list_at(&pulls->waits, index), struct parked, entry)->pull.group);
+}
+
 size_t pulls_parked_at_end(const struct pulls *pulls, const struct name *group,
                            const struct queue *queue, size_t *steps)
 {
@@ -485,6 +496,10 @@ static void try_again(struct pulls *pulls, struct parked *parked)
 {
     struct pull_found found;
     struct message_ref refs[READ_MESSAGES_MAX];
+    if (channel_of(pulls, &parked->pull) == NULL) {
+        abandon(&parked->entry);
+        return;
+    }
     if (is_stuck(pulls, &parked->pull)) {
         leave(pulls, parked);
         return;
@@ -551,7 +566,8 @@ static void look_at_woken(struct pulls *pulls)
 {
     uint64_t began = pulls->broker->counters.bytes_read;
     struct list *woken = &pulls->waits.woken;
-    while (!list_empty(woken) && !has_read_enough(pulls, began)) {
+    for (size_t i = 0;
+         i < WAITS_PER_TURN_MAX && !list_empty(woken) && !has_read_enough(pulls, began); i++) {
         struct wait_place *place = CONTAINER_OF(woken->next, struct wait_place, woken);
         struct parked *parked = CONTAINER_OF(place->entries.next, struct parked, entry.at_place);
         if (parked->round == queue_of(place)->round) {
@@ -579,14 +595,18 @@ void pulls_turn(struct pulls *pulls)
     }
     look_at_full(pulls);
     look_at_woken(pulls);
+    if (pulls->waits.overdue) {
+        pulls_tick(pulls, clock_monotonic_ms(pulls->broker->ports->clock));
+    }
 }
 
 void pulls_tick(struct pulls *pulls, uint64_t now_ms)
 {
     uint64_t began = pulls->broker->counters.bytes_read;
     struct wait_entry *due;
-    while ((due = wait_list_first_due(&pulls->waits, now_ms)) != NULL &&
-           !has_read_enough(pulls, began)) {
+    for (size_t i = 0; (due = wait_list_next_due(&pulls->waits, now_ms, i)) != NULL &&
+                       !has_read_enough(pulls, began);
+         i++) {
         struct pull pull = unpark(CONTAINER_OF(due, struct parked, entry));
         pull.suspend &= now_ms < pull.deadline_ms;
         pulls_serve(pulls, &pull);

@@ -80,6 +80,9 @@ bool pulls_send_home(struct pulls *pulls, const struct pull *pull);
 size_t pulls_parked_at_end(const struct pulls *pulls, const struct name *group,
                            const struct queue *queue, size_t *steps);
 
+/* The consumer group of the pull that wait_list_at() gives. Borrows. */
+struct slice pulls_group_at(const struct pulls *pulls, size_t index);
+
 /* A queue has new messages. */
 void pulls_on_queue_grown(struct pulls *pulls, const struct queue *queue);
 /* Look at what was woken; end of the loop turn. */

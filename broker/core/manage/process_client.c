@@ -31,12 +31,8 @@ static void keep_heartbeat(struct channel *channel, struct slice body)
     }
 }
 
-/* False: it has to wait. */
-static bool announce(struct broker *broker, struct channel *channel)
+static void announce(struct broker *broker, struct channel *channel)
 {
-    if (relay_congested(broker->relay)) {
-        return false;
-    }
     struct command heartbeat;
     command_init_request(&heartbeat, REQUEST_HEART_BEAT, 0);
     heartbeat.language = channel->language;
@@ -47,29 +43,37 @@ static bool announce(struct broker *broker, struct channel *channel)
     enum status status = relay_request(broker->relay, &request, RELAY_ANNOUNCEMENT);
     (void)status; // What does not fit now comes with the client's next heartbeat.
     channel->announced = broker->leader_connection;
-    return true;
 }
 
 void client_announce_all(struct broker *broker)
 {
-    broker->manage->announcer.announcing = true;
+    channels_walk_begin(&broker->channels, WALK_ANNOUNCE);
     client_announce(broker);
+}
+
+/* Announcements leave half of the relay's capacity to the clients' own requests. */
+static bool may_announce(const struct broker *broker)
+{
+    return !relay_congested(broker->relay) && relay_count(broker->relay) < RELAY_WAITING_MAX / 2;
 }
 
 void client_announce(struct broker *broker)
 {
-    if (!broker->manage->announcer.announcing || relay_congested(broker->relay)) {
-        return;
+    if (broker->manage->announcer.announcing && broker->channels.walks[WALK_ANNOUNCE] == NULL) {
+        broker->manage->announcer.announcing = false;
+        channels_walk_begin(&broker->channels, WALK_ANNOUNCE);
     }
-    MAP_FOREACH(node, &broker->channels.by_id)
-    {
-        struct channel *channel = CONTAINER_OF(node, struct channel, node);
-        if (channel->via == NULL && channel->heartbeat.size > 0 &&
-            channel->announced != broker->leader_connection && !announce(broker, channel)) {
+    for (size_t i = 0; broker->channels.walks[WALK_ANNOUNCE] != NULL && may_announce(broker); i++) {
+        if (i == CHANNELS_PER_TURN_MAX) {
+            broker->ports->turn_again(broker->ports->context);
             return;
         }
+        struct channel *channel = channels_walk_next(&broker->channels, WALK_ANNOUNCE);
+        if (channel->via == NULL && channel->heartbeat.size > 0 &&
+            channel->announced != broker->leader_connection) {
+            announce(broker, channel);
+        }
     }
-    broker->manage->announcer.announcing = false;
 }
 
 /* False if a limit kept it out of a group. */

@@ -7,7 +7,7 @@
 struct broker;
 
 struct announcer {
-    bool announcing; /* The leader has not heard of all our clients. */
+    bool announcing; /* Another walk is to look for clients that the leader has not heard of. */
 };
 
 /* There is a new connection to the leader: start announcing. */

@@ -215,6 +215,11 @@ static struct buf *leader_out(const struct relay *relay)
     return out == NULL || out->size >= RELAY_OUT_MAX ? NULL : out;
 }
 
+size_t relay_count(const struct relay *relay)
+{
+    return relay->count;
+}
+
 bool relay_congested(const struct relay *relay)
 {
     return leader_out(relay) == NULL;

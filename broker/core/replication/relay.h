@@ -44,6 +44,8 @@ void relay_on_request(struct relay *relay, uint64_t connection, const struct com
 /* Tell the leader that a client is gone. */
 void relay_channel_closed(struct relay *relay, uint64_t channel_id);
 
+/* The requests that count against RELAY_WAITING_MAX. */
+size_t relay_count(const struct relay *relay);
 /* Nothing more can go to the leader now. */
 bool relay_congested(const struct relay *relay);
 /* A client that the leader has heard of from us left a group, and it could not be told. */

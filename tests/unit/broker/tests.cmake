@@ -45,6 +45,7 @@ raftmq_unit_test(broker/core/txn/checker SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/hostile SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/handover SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/shares SOURCES ${HARNESS} LINK raftmq_core)
+raftmq_unit_test(broker/core/channel/crowds SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/request_table LINK raftmq_core
                  SOURCES ${CMAKE_SOURCE_DIR}/tests/support/generated_page.c)
 raftmq_unit_test(broker/core/work SOURCES ${HARNESS} ${WORK_COUNT} LINK raftmq_core)

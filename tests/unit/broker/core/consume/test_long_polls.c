@@ -124,6 +124,25 @@ static void a_closed_connection_frees_its_place(void **state)
     expect_to_be_held_for(POLL_MS, client);
 }
 
+/* Stock clients back off after SYSTEM_BUSY, and repeat an empty pull at once. */
+static void a_pull_that_cannot_be_held_backs_off_and_gets_messages(void **state)
+{
+    (void)state;
+    harness_link(&harness->replicas[1]);
+    for (size_t i = 0; i < 2; i++) {
+        struct harness_pipe *pipe = harness_connect(&harness->replicas[i], 5001);
+        harness->replicas[i].settings.held_pulls_max = 0;
+        long_poll(pipe, 1, "15000", NULL);
+        assert_true(
+            slice_contains(expect_answer(pipe, 1, RESPONSE_SYSTEM_BUSY).remark, "maxHeldPulls"));
+        harness_disconnect(pipe);
+    }
+    send_message(client, 1, "T", "INNER_MULTI_DISPATCH\001%LMQ%a\002", slice_text("m"));
+    response(RESPONSE_SUCCESS);
+    long_poll(client, 1, "15000", NULL);
+    response(RESPONSE_SUCCESS);
+}
+
 static void a_client_that_leaves_a_follower_frees_its_place(void **state)
 {
     (void)state;
@@ -284,6 +303,7 @@ int main(void)
         SCENE_TEST(without_long_polling_a_pull_waits_a_second),
     };
     const struct CMUnitTest checks[] = {
+        SCENE_TEST(a_pull_that_cannot_be_held_backs_off_and_gets_messages),
         SCENE_TEST(a_group_may_be_forbidden_to_consume_or_broadcast),
         SCENE_TEST(a_pull_with_an_invalid_filter_commits_nothing),
         SCENE_TEST(a_change_from_sql_to_tags_needs_no_heartbeat),
