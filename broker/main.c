@@ -10,11 +10,11 @@
 #include "broker/host/node_view.h"
 #include "broker/http/service.h"
 #include "common/base/buf.h"
-#include "common/base/cgroup.h"
 #include "common/base/config.h"
 #include "common/base/decimal.h"
 #include "common/base/log_json.h"
 #include "common/base/notify.h"
+#include "common/net/process_limits.h"
 #include "common/net/resolver.h"
 
 #include <getopt.h>
@@ -139,26 +139,6 @@ static int parse(int argc, char **argv, struct options *options)
         return EXIT_USAGE;
     }
     return -1;
-}
-
-/* Bytes that this process may use; 0 if that is not known. */
-static uint64_t memory_size(void)
-{
-    uint64_t all = uv_get_total_memory();
-    uint64_t allowed = uv_get_constrained_memory(); // 0: not known.
-    uint64_t limit = cgroup_memory_limit("/proc/self/cgroup", "/sys/fs/cgroup");
-    all = limit < all ? limit : all;
-    return allowed != 0 && allowed < all ? allowed : all;
-}
-
-/* Every connection and log segment is a file. */
-static void raise_file_limit(void)
-{
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < limit.rlim_max) {
-        limit.rlim_cur = limit.rlim_max;
-        setrlimit(RLIMIT_NOFILE, &limit);
-    }
 }
 
 /* What is left for the broker groups and their clients; 0: not known. */
@@ -367,8 +347,7 @@ int main(int argc, char **argv)
         return status;
     }
     log.level = settings.log_level;
-    settings.memory_size = memory_size();
-    raise_file_limit();
+    settings_fit_host(&settings, process_memory_size(), process_raise_file_limit());
     allocator_tune(&settings);
     // Before any thread starts, so that all inherit it and only serve() sees them.
     sigemptyset(&signals);

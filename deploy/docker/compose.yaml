@@ -16,7 +16,7 @@ x-node: &node
   command: [raftmq-broker]
   restart: unless-stopped
   stop_grace_period: 60s
-  ulimits: {nofile: 65536}
+  ulimits: {nofile: 262144}
   healthcheck:
     test: [CMD, raftmq, node, ready, --timeout=1000,
            "127.0.0.1:10911", "127.0.0.1:10921", "127.0.0.1:10931"]

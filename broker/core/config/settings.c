@@ -9,6 +9,7 @@
 #include "broker/core/config/settings_rocketmq.h"
 #include "broker/core/config/settings_security.h"
 #include "broker/machine/operation.h"
+#include "common/base/capacity.h"
 #include "common/base/config.h"
 #include "common/base/decimal.h"
 #include "common/base/http_keys.h"
@@ -255,4 +256,17 @@ void settings_tune_replica(const struct settings *settings, size_t hosted,
     group->checkpoint_size = config_is_set(config, "checkpointSize")
                                  ? (size_t)config_integer(config, "checkpointSize")
                                  : share.checkpoint;
+}
+
+void settings_fit_host(struct settings *settings, uint64_t memory, uint64_t descriptors)
+{
+    enum { GROUPS_OF_JOINER = 3 }; // It learns its broker groups later.
+    uint64_t part = memory / (settings->group_count > 0 ? settings->group_count : GROUPS_OF_JOINER);
+    settings->memory_size = memory;
+    if (!config_is_set(settings->config, "maxConnections")) {
+        settings->connections_max = capacity_connections(part, descriptors);
+    }
+    if (!config_is_set(settings->config, "maxHeldPulls")) {
+        settings->held_pulls_max = capacity_held_pulls(part);
+    }
 }

@@ -184,4 +184,8 @@ void settings_tune_replica(const struct settings *settings, size_t hosted,
  * active, and no group has replicas. Overwrites *topology; its id and revision are 0. */
 void settings_seed_topology(const struct settings *settings, struct topology *topology);
 
+/* Notes the host's memory (bytes), and derives maxConnections and maxHeldPulls unless they are set.
+ * 0 means unknown. Call it before any other thread reads the settings. */
+void settings_fit_host(struct settings *settings, uint64_t memory, uint64_t descriptors);
+
 #endif

@@ -140,11 +140,13 @@
     FIXED(uint64_t, hold_ms, "leaderWaitMs", CONFIG_MS, "1000", 10, 2500,                          \
         "Time a request waits for a leader before it fails with SERVICE_NOT_AVAILABLE.")           \
     FIXED(uint32_t, connections_max, "maxConnections", CONFIG_INTEGER, "10000", 1, 1000000,        \
-        "Most client connections per broker group.")                                               \
+        "Most client connections per broker group. Unless set, it grows with memory and the open " \
+        "file limit, up to 65536.")                                                                \
     FIXED(uint32_t, inflight_max, "maxInflight", CONFIG_INTEGER, "65536", 128, 1000000,            \
         "Most uncommitted operations per broker group.")                                           \
     FIXED(uint32_t, held_pulls_max, "maxHeldPulls", CONFIG_INTEGER, "100000", 0, 10000000,         \
-        "Most waiting long polls per broker group.")                                               \
+        "Most waiting long polls per broker group. Unless set, it grows with memory, up to "       \
+        "2000000.")                                                                                \
     FIXED(uint32_t, election_timeout_ms, "electionTimeoutMs", CONFIG_MS, "200", 50, MINUTE_MS,     \
         "A follower starts an election after one to two times this long without a leader.")        \
     KEY("raftHeartbeatMs", CONFIG_MS, "20", 5, MINUTE_MS / 2,                                      \

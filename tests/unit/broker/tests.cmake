@@ -147,6 +147,7 @@ endif()
 raftmq_unit_test(broker/core/replication/balancer SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/manage/member_requests LINK raftmq_core SOURCES ${HARNESS})
 raftmq_unit_test(broker/core/config/memory_budget LINK raftmq_core)
+raftmq_unit_test(broker/core/config/capacity LINK raftmq_core)
 raftmq_unit_test(broker/core/access/policy LINK raftmq_core)
 
 set(MIRROR_WORLD ${CMAKE_CURRENT_LIST_DIR}/mirror/mirror_world.c
