@@ -2,6 +2,7 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/cluster/route_health.h"
 #include "admin/findings/diagnosis.h"
+#include "admin/findings/finding.h"
 #include "admin/findings/of_floating.h"
 #include "admin/findings/survey.h"
 #include "admin/format/output.h"
@@ -149,6 +150,16 @@ static void explain_empty_nameservers(struct cli *cli)
     }
 }
 
+/* Healthy replicas do not help the clients that a bound keeps out. */
+static bool has_reached_bound(const json_t *findings)
+{
+    bool reached = false;
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        reached |= finding_has_code(json_array_get(findings, i), FINDING_BOUND_REACHED);
+    }
+    return reached;
+}
+
 static enum cli_exit show(struct cli *cli, const struct status_options *options, bool clear)
 {
     json_t *groups = NULL;
@@ -165,7 +176,7 @@ static enum cli_exit show(struct cli *cli, const struct status_options *options,
         return CLI_DEGRADED;
     }
     struct diagnosis diagnosis = diagnose(cli, groups, whole ? DIAGNOSE_CLUSTER : DIAGNOSE_GROUPS);
-    code = diagnosis.record_degraded ? CLI_DEGRADED : code;
+    code = diagnosis.record_degraded || has_reached_bound(diagnosis.findings) ? CLI_DEGRADED : code;
     survey_name_absent(groups);
     size_t i;
     json_t *group;

@@ -3,6 +3,16 @@
 #ifndef ADMIN_FINDINGS_CLUSTER_TABLE_H
 #define ADMIN_FINDINGS_CLUSTER_TABLE_H
 
+#define BOUND_SERVER_TEXT "[node {node}][ in {groups}][the nameserver at {address}]"
+#define BOUND_USE_TEXT                                                                             \
+    " its bound of {limit} {bound}[ ({setting})], with {used}[; the biggest user is "              \
+    "{biggestUser}, with about {biggestUse}]"
+#define BOUND_REMEDY                                                                               \
+    "Look for an application that leaks them.[ Otherwise raise {setting} in the configuration "    \
+    "file, and restart that server.][ Otherwise raise the open file limit (LimitNOFILE, ulimit "   \
+    "-n), and restart that server.{files}][ No setting raises this bound: remove what is unused, " \
+    "or divide the topics among more broker groups or clusters.{fixed}]"
+
 #define CLUSTER_FINDINGS(X)                                                                        \
     /* Nodes and their links */                                                                    \
     X(NODE_DOWN, "node-down", PROBLEM, "reach",                                                    \
@@ -69,6 +79,10 @@
       "connections",                                                                               \
       "Raise the open file limit (LimitNOFILE, ulimit -n) or lower maxConnections, and restart "   \
       "the node.")                                                                                 \
+    X(BOUND_NEAR, "bound-near", WARNING, "bound", BOUND_SERVER_TEXT " is near" BOUND_USE_TEXT,     \
+      BOUND_REMEDY)                                                                                \
+    X(BOUND_REACHED, "bound-reached", PROBLEM, "bound",                                            \
+      BOUND_SERVER_TEXT " has reached" BOUND_USE_TEXT, BOUND_REMEDY)                               \
     /* Broker groups and replicas */                                                               \
     X(NO_LEADER, "no-leader", CRITICAL, "replica",                                                 \
       "no leader in {groups}; clients are not served there",                                       \

@@ -3,6 +3,7 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/findings/application.h"
 #include "admin/findings/of_addresses.h"
+#include "admin/findings/of_bounds.h"
 #include "admin/findings/of_floating.h"
 #include "admin/findings/of_hosts.h"
 #include "admin/findings/of_links.h"
@@ -134,6 +135,7 @@ struct diagnosis diagnose(struct cli *cli, json_t *groups, enum diagnosis_scope 
     node_findings(seen, findings);
     link_findings(seen, findings);
     replica_findings(seen, findings);
+    bound_findings(seen, findings);
     version_findings(seen, findings);
     floating_findings(seen, findings);
     mirror_findings(&quiet, seen, findings);

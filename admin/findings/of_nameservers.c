@@ -2,10 +2,12 @@
 
 #include "admin/cluster/replica_status.h"
 #include "admin/findings/finding.h"
+#include "admin/findings/of_bounds.h"
 #include "admin/findings/of_replicas.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/diagnosis/bounds.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>
@@ -33,6 +35,16 @@ static void judge_certificate(const char *address, const struct command *respons
     if (command_i64(response, FIELD_EXPIRY, false, &expiry_ms) == STATUS_OK) {
         certificate_findings(address, expiry_ms, (json_int_t)clock_wall_ms(clock_system()),
                              findings);
+    }
+}
+
+static void judge_bounds(const char *address, const struct command *response, json_t *findings)
+{
+    struct slice text;
+    if (command_find(response, FIELD_BOUNDS, &text)) {
+        json_t *bounds = json_parse(text);
+        nameserver_bound_findings(address, bounds, findings);
+        json_decref(bounds);
     }
 }
 
@@ -89,6 +101,7 @@ json_t *nameserver_findings(const struct cli *cli, const json_t *groups, json_t 
             cluster_info_decode(reply.command.body, &known.body, &known.info) == STATUS_OK) {
             judge_routes(address, &known, groups, findings);
             judge_certificate(address, &reply.command, findings);
+            judge_bounds(address, &reply.command, findings);
             take_callers(&reply.command, callers);
         } else {
             const char *colon = strrchr(address, ':');

@@ -9,6 +9,7 @@
 #include "broker/features/lite/lite.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/host/rules/floating_signals.h"
+#include "common/remoting/diagnosis/bounds.h"
 #include "raft-glue/replica_host.h"
 
 /* A snapshot of one replica's metrics. Published at every tick, and once on closing. */
@@ -34,6 +35,7 @@ struct group_sample {
     struct history_totals packs;
     struct history_report history;
     struct pack_cache_counters pack_cache;
+    struct bounds bounds;
     uint64_t connections;
     uint64_t rejected_connections;
     uint64_t disk_available;

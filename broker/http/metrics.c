@@ -358,6 +358,22 @@ static void put_followers(struct scrape *scrape,
     }
 }
 
+/* `field` is the offset of a member of struct bound_use. */
+static void put_bounds(struct scrape *scrape, const char *name, const char *help, size_t field)
+{
+    prometheus_family(&scrape->writer, name, help);
+    for (size_t i = 0; i < scrape->group_count; i++) {
+        for (enum bound bound = 0; bound < BOUND_COUNT; bound++) {
+            const struct bound_use *use = &scrape->samples[i].bounds.of[bound];
+            if (use->limit > 0) {
+                select_group(scrape, i);
+                prometheus_label(&scrape->writer, "bound", slice_text(bound_name(bound)));
+                put_field(&scrape->writer, NUMBER, (const char *)use + field);
+            }
+        }
+    }
+}
+
 static void put_gateway(struct prometheus *writer, const struct gateway_stats *stats)
 {
     static const char *const results[CALL_RESULT_COUNT] = {"ok", "rejected", "failed", "cancelled"};
@@ -511,6 +527,8 @@ void metrics_write(struct readings *readings, struct buf *out)
     prometheus_family(&scrape.writer, "raftmq_replica_connected",
                       "1 if a follower is connected to the leader.");
     put_followers(&scrape, is_connected);
+    put_bounds(&scrape, BOUND_USED_FAMILY, offsetof(struct bound_use, used));
+    put_bounds(&scrape, BOUND_LIMIT_FAMILY, offsetof(struct bound_use, limit));
     put_mirrors(&scrape);
     for (size_t i = 0; i < COUNT(named_families); i++) {
         put_named_family(&scrape, &named_families[i]);

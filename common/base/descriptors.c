@@ -92,3 +92,8 @@ void descriptor_return_client(void)
 {
     atomic_fetch_sub(&clients, 1);
 }
+
+uint64_t descriptor_clients(void)
+{
+    return clients;
+}

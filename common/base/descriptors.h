@@ -31,5 +31,7 @@ bool descriptor_take_client(void);
 bool descriptor_take_reserved(void);
 uint64_t descriptor_reserve(void);
 void descriptor_return_client(void);
+/* The client connections that are counted now. */
+uint64_t descriptor_clients(void);
 
 #endif

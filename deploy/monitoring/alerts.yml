@@ -239,3 +239,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The source's retention has overtaken the mirror of {{ $labels.node_id }}. Raise it, or the throttle."
+
+      - alert: RaftmqBoundNear
+        expr: max by (instance, node_id, bound) (raftmq_bound_used / raftmq_bound_limit) >= 0.8 < 0.99
+        for: 5m
+        labels: {severity: warning, finding: bound-near}
+        annotations:
+          summary: "{{ $labels.instance }} is near its bound of {{ $labels.bound }}. Run raftmq doctor."
+
+      - alert: RaftmqBoundReached
+        expr: max by (instance, node_id, bound) (raftmq_bound_used / raftmq_bound_limit) >= 0.99
+        for: 1m
+        labels: {severity: critical, finding: bound-reached}
+        annotations:
+          summary: "{{ $labels.instance }} has reached its bound of {{ $labels.bound }}. Run raftmq doctor."

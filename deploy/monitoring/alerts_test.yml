@@ -475,3 +475,25 @@ tests:
           - exp_labels: {severity: warning, finding: retention-paused, cluster: "c"}
             exp_annotations:
               summary: "Retention in c has been paused for six hours, so the disks keep filling."
+
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_bound_used{instance="mq1:10915",node_id="broker-a",bound="connections"}'
+        values: 79x9 80x9 100x9
+      - series: 'raftmq_bound_limit{instance="mq1:10915",node_id="broker-a",bound="connections"}'
+        values: 100x29
+    alert_rule_test:
+      - {alertname: RaftmqBoundNear, eval_time: 14m, exp_alerts: []}
+      - alertname: RaftmqBoundNear
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, finding: bound-near, instance: "mq1:10915", node_id: "broker-a", bound: "connections"}
+            exp_annotations:
+              summary: "mq1:10915 is near its bound of connections. Run raftmq doctor."
+      - {alertname: RaftmqBoundReached, eval_time: 20m, exp_alerts: []}
+      - alertname: RaftmqBoundReached
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {severity: critical, finding: bound-reached, instance: "mq1:10915", node_id: "broker-a", bound: "connections"}
+            exp_annotations:
+              summary: "mq1:10915 has reached its bound of connections. Run raftmq doctor."

@@ -29,4 +29,8 @@ enum status process_lite_list(struct broker *broker, struct request *request);
 bool lmq_is_meant(const struct broker *broker, const struct command *command);
 enum status process_lmq(struct broker *broker, struct request *request);
 
+/* Fills in the add-on's rows: its long polls, and on a leader its replicated state. */
+struct bounds;
+void lite_bounds(const struct broker *broker, struct bounds *bounds);
+
 #endif

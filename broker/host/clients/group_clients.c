@@ -19,14 +19,14 @@ struct client_conn {
     struct conn *conn;
     struct channel *channel;
     floating_set dialed;       /* The floating address that its client dialed, if any. */
-    bool reserved;             /* It counts in reserved_count. */
+    struct heap_node ordinary; /* Unlinked in a reserved place. */
     size_t *application_count; /* The one of host->clients that it counts in; NULL: none. */
 };
 
 static void log_full(struct group_host *host)
 {
     struct group_clients *clients = &host->clients;
-    bool descriptors = clients->count - clients->reserved_count < host->settings->connections_max;
+    bool descriptors = clients->ordinary.count < host->settings->connections_max;
     clients->rejected += descriptors;
     if (uv_now(&host->loop) < clients->rejection_log_due_ms) {
         return;
@@ -146,6 +146,23 @@ void group_clients_dismiss(struct group_host *host, floating_set closing, floati
     listener_pause(&host->clients.listener, pauses);
 }
 
+static void put_user(const void *context, size_t index, struct buf *out)
+{
+    const struct heap *ordinary = context;
+    const struct channel *channel =
+        CONTAINER_OF(ordinary->nodes[index], struct client_conn, ordinary)->channel;
+    if (channel->principal.user.size > 0) {
+        buf_put_slice(out, name_slice(&channel->principal.user));
+    } else {
+        bound_put_address(&channel->host, out);
+    }
+}
+
+struct bound_items group_clients_items(const struct group_clients *clients)
+{
+    return (struct bound_items){clients->ordinary.count, put_user, &clients->ordinary};
+}
+
 static void report_closed(struct group_host *host)
 {
     void (*on_closed)(struct group_host *) = host->clients.on_closed;
@@ -161,7 +178,10 @@ static void on_conn_close(struct conn *conn, enum status why)
     struct group_host *host = client->host;
     (void)why;
     host->clients.count--;
-    host->clients.reserved_count -= client->reserved;
+    heap_remove(&host->clients.ordinary, &client->ordinary);
+    if (host->clients.ordinary.count == 0) {
+        heap_close(&host->clients.ordinary);
+    }
     if (client->application_count != NULL) {
         --*client->application_count;
     }
@@ -191,8 +211,8 @@ void group_on_pending(struct listener *listener)
     static const struct conn_events events = {on_conn_command, on_conn_close};
     struct group_host *host = listener->context;
     struct group_clients *clients = &host->clients;
-    bool ordinary = clients->count - clients->reserved_count < host->settings->connections_max &&
-                    descriptor_take_client();
+    bool ordinary =
+        clients->ordinary.count < host->settings->connections_max && descriptor_take_client();
     struct conn_gate *gate = host->settings->security.authentication ? &host->access.gate : NULL;
     if (!ordinary) {
         log_full(host);
@@ -229,10 +249,10 @@ void group_on_pending(struct listener *listener)
         client->dialed = floating_list_match(&host->settings->floating, conn_dialed_address(conn));
     }
     list_append(&host->clients.connections, &client->link);
-    if (!ordinary) {
-        client->reserved = true;
+    if (ordinary) {
+        heap_put(&clients->ordinary, &client->ordinary, 0, client->channel->id);
+    } else {
         client->channel->place = CHANNEL_UNPLACED;
-        clients->reserved_count++;
     }
 }
 

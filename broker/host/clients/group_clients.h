@@ -4,10 +4,12 @@
 #ifndef BROKER_HOST_CLIENTS_GROUP_CLIENTS_H
 #define BROKER_HOST_CLIENTS_GROUP_CLIENTS_H
 
+#include "common/base/heap.h"
 #include "common/base/list.h"
 #include "common/net/conn_share.h"
 #include "common/net/listener.h"
 #include "common/remoting/cluster/floating_list.h"
+#include "common/remoting/diagnosis/bounds.h"
 
 struct group_host;
 
@@ -25,9 +27,9 @@ struct group_clients {
     bool paused;             /* See group_clients_dismiss(). */
     struct list connections; /* Owns each struct client_conn until its connection has closed. */
     size_t count;
-    /* The connections in reserved places: those accepted beyond maxConnections or the clients' file
-     * descriptors. */
-    size_t reserved_count;
+    /* The connections within maxConnections and the clients' file descriptors; the others are in
+     * reserved places. It is a heap so that it can be sampled by index. */
+    struct heap ordinary;
     /* Limits the reserved connections that have not sent their first request. */
     struct conn_gate unplaced;
     struct conn_gate administrators; /* Limits the reserved connections of administrators. */
@@ -51,6 +53,9 @@ void group_clients_tick(struct group_host *host);
  * connections to those in `lost`. So that their clients reconnect to the next holder, the listener
  * then pauses until a call with an empty `lost`. */
 void group_clients_dismiss(struct group_host *host, floating_set closing, floating_set lost);
+/* The connections that count against maxConnections, each with its user or else its address.
+ * Borrows `clients`. */
+struct bound_items group_clients_items(const struct group_clients *clients);
 /* Listen on the VIP port too, or log why not. */
 void group_open_vip(struct group_host *host);
 /* Stop listening and close every connection. Calls on_closed once when the last one is gone,

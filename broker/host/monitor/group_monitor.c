@@ -1,6 +1,8 @@
 #include "broker/host/monitor/group_monitor.h"
 
+#include "broker/core/broker_bounds.h"
 #include "broker/features/backup/backup.h"
+#include "broker/features/lite/lite.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/group_preferred.h"
@@ -8,6 +10,7 @@
 #include "broker/machine/state/feature.h"
 #include "broker/machine/transactions/contradictions.h"
 #include "common/base/config.h"
+#include "common/base/descriptors.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -100,6 +103,30 @@ static uint64_t oldest_pending_ms(const struct broker *broker)
     return oldest != NULL && oldest->stored_ms < now ? now - oldest->stored_ms : 0;
 }
 
+static struct bounds measure_bounds(const struct group_host *host)
+{
+    struct bounds bounds = broker_bounds(&host->broker);
+    lite_bounds(&host->broker, &bounds);
+    bounds.of[BOUND_CONNECTIONS] =
+        (struct bound_use){host->clients.ordinary.count, host->settings->connections_max};
+    uint64_t descriptors = descriptor_budget().clients;
+    if (descriptors != UINT64_MAX) {
+        bounds.of[BOUND_DESCRIPTORS] =
+            (struct bound_use){descriptor_clients(), descriptors - descriptor_reserve()};
+    }
+    return bounds;
+}
+
+static void put_bounds(struct json_writer *json, const struct group_host *host)
+{
+    struct bounds bounds = measure_bounds(host);
+    struct bound_items items[BOUND_COUNT] = {0};
+    items[BOUND_CONNECTIONS] = items[BOUND_DESCRIPTORS] = group_clients_items(&host->clients);
+    broker_bound_items(&host->broker, items);
+    json_key(json, "bounds");
+    bounds_put(json, &bounds, items);
+}
+
 static void publish_sample(struct group_host *host, uint64_t now)
 {
     const struct broker *broker = &host->broker;
@@ -120,6 +147,7 @@ static void publish_sample(struct group_host *host, uint64_t now)
         .packs = machine_history_totals(broker->machine),
         .history = history_report(broker),
         .pack_cache = pack_cache_counters(broker->pack_cache),
+        .bounds = measure_bounds(host),
         .connections = host->clients.count,
         .rejected_connections = host->clients.rejected,
         .disk_available = host->disk.available,
@@ -212,6 +240,7 @@ void group_monitor_describe(const struct group_host *host, const struct replica_
 {
     elections_describe(&host->membership.elections, json);
     group_floating_describe(host, json);
+    put_bounds(json, host);
     json_member_bool(json, "drained", host->membership.drained);
     json_member_int(json, "intendedLeader",
                     (int64_t)group_preferred_leader(view, host->broker.topology, host->group));

@@ -1,4 +1,5 @@
 /* Topics: create, change, delete. */
+#include "broker/machine/machine_bounds.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/attributes/reserve_time.h"
 
@@ -10,7 +11,6 @@ enum {
     /* All topics together are registered in one frame (16 MiB): bytes of one there, without its
      * name, which is there twice, and its attributes. */
     TOPIC_TOLD_OVERHEAD = 160,
-    TOPICS_TOLD_MAX = 14 * 1024 * 1024,
 };
 
 static enum status config_check(const struct machine *machine, const struct topic *topic,

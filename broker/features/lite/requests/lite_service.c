@@ -3,9 +3,11 @@
 #include "broker/core/positions/positions.h"
 #include "broker/features/lite/lite.h"
 #include "broker/features/lite/requests/lite_parts.h"
+#include "broker/features/lite/state/lite_totals.h"
 #include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/attributes/lite_names.h"
+#include "common/remoting/diagnosis/bounds.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>
@@ -86,6 +88,15 @@ static void wake(struct lite_service *service, struct slice key)
 static void wake_until(struct lite_service *service, uint64_t now_ms)
 {
     for (struct wait_entry *due; (due = wait_list_first_due(&service->waits, now_ms)) != NULL;) {
+        unpark(due);
+    }
+}
+
+static void wake_due(struct broker *broker)
+{
+    uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
+    struct wait_entry *due;
+    for (size_t i = 0; (due = wait_list_next_due(&broker->lite->waits, now_ms, i)) != NULL; i++) {
         unpark(due);
     }
 }
@@ -177,6 +188,15 @@ void lite_on_lost(void *context, const struct lite_client *client, struct slice 
     (void)channel_send_request(&broker->channels, channel, &notice);
 }
 
+void lite_bounds(const struct broker *broker, struct bounds *bounds)
+{
+    bounds->of[BOUND_HELD_LITE_POLLS] =
+        (struct bound_use){wait_list_count(&broker->lite->waits), broker->settings->held_pulls_max};
+    if (broker_leads(broker)) {
+        lite_state_bounds(broker->machine, bounds);
+    }
+}
+
 static void lite_on_role(struct broker *broker)
 {
     broker->lite->leading_since_ms = clock_monotonic_ms(broker->ports->clock);
@@ -197,6 +217,9 @@ static void lite_turn(struct broker *broker)
     }
     wake_pulls(broker->lite, slice_text(""), buf_slice(&fired));
     buf_close(&fired);
+    if (broker->lite->waits.overdue) {
+        wake_due(broker);
+    }
     resume_some(broker);
     lite_sweeper_turn(broker);
     if (!list_empty(&broker->lite->soon)) {
@@ -206,7 +229,7 @@ static void lite_turn(struct broker *broker)
 
 static void lite_tick(struct broker *broker)
 {
-    wake_until(broker->lite, clock_monotonic_ms(broker->ports->clock));
+    wake_due(broker);
     lite_sweeper_tick(broker);
 }
 

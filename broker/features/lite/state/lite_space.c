@@ -1,5 +1,6 @@
 /* Counts the lite queues and entries of each parent topic, in one struct lite_space per topic. */
 #include "broker/features/lite/state/lite_internal.h"
+#include "common/remoting/diagnosis/bounds.h"
 
 #include <stdlib.h>
 
@@ -42,6 +43,14 @@ struct lite_totals lite_totals(const struct machine *machine)
     const struct lite_state *lite = machine->lite;
     return (struct lite_totals){lite->queues - lite->emptied, lite->entries,
                                 lite->subscriptions.count};
+}
+
+void lite_state_bounds(const struct machine *machine, struct bounds *bounds)
+{
+    const struct lite_state *lite = machine->lite;
+    bounds->of[BOUND_LITE_SUBSCRIPTIONS] =
+        (struct bound_use){lite->subscriptions.count, LITE_SUBSCRIPTIONS_MAX};
+    bounds->of[BOUND_LITE_CLIENTS] = (struct bound_use){lite->clients.count, LITE_CLIENTS_MAX};
 }
 
 bool lite_has_lmqs(const struct machine *machine)

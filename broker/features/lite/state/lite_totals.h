@@ -13,4 +13,8 @@ struct lite_totals {
 };
 struct lite_totals lite_totals(const struct machine *machine);
 
+/* Fills in the rows of lite subscriptions and their clients. */
+struct bounds;
+void lite_state_bounds(const struct machine *machine, struct bounds *bounds);
+
 #endif
