@@ -2,6 +2,7 @@
 #include "common/base/log_json.h"
 #include "common/base/notify.h"
 #include "common/base/tls_keys.h"
+#include "common/net/process_limits.h"
 #include "nameserver/monitor.h"
 #include "nameserver/nameserver.h"
 #include "nameserver/settings.h"
@@ -212,6 +213,7 @@ static int run(struct program *program)
         uv_loop_close(&program->loop);
         return EXIT_FAILURE;
     }
+    nameserver_fit_host(program->nameserver, process_memory_size(), process_raise_file_limit());
     if (nameserver_listen_external(program->nameserver) != STATUS_OK ||
         nameserver_monitor_start(&program->monitor, program->nameserver) != STATUS_OK) {
         nameserver_close(program->nameserver, on_closed, program);

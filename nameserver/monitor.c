@@ -12,7 +12,25 @@ static void sample(uv_timer_t *timer)
     monitor->topics = route_table_topic_count(monitor->nameserver->routes);
     monitor->connections = monitor->nameserver->connection_count;
     monitor->certificate_expiry_ms = nameserver_certificate_expiry_ms(monitor->nameserver);
+    struct bounds bounds = nameserver_bounds(monitor->nameserver);
+    for (size_t i = 0; i < BOUND_COUNT; i++) {
+        monitor->used[i] = bounds.of[i].used;
+        monitor->limits[i] = bounds.of[i].limit;
+    }
     monitor->sampled_ms = clock_monotonic_ms(clock_system());
+}
+
+static void put_bounds(struct prometheus *writer, const struct nameserver_monitor *monitor,
+                       const _Atomic uint64_t *values)
+{
+    size_t outer = writer->labels.size;
+    for (enum bound bound = 0; bound < BOUND_COUNT; bound++) {
+        if (monitor->limits[bound] > 0) {
+            prometheus_label(writer, "bound", slice_text(bound_name(bound)));
+            prometheus_sample(writer, values[bound]);
+            writer->labels.size = outer;
+        }
+    }
 }
 
 static void put_metrics(const struct nameserver_monitor *monitor, struct buf *out)
@@ -30,6 +48,10 @@ static void put_metrics(const struct nameserver_monitor *monitor, struct buf *ou
         &writer, "raftmq_certificate_expiry_timestamp_seconds",
         "When the first of the node's TLS certificates expires; 0 without a certificate file.");
     prometheus_sample(&writer, monitor->certificate_expiry_ms / 1000);
+    prometheus_family(&writer, BOUND_USED_FAMILY);
+    put_bounds(&writer, monitor, monitor->used);
+    prometheus_family(&writer, BOUND_LIMIT_FAMILY);
+    put_bounds(&writer, monitor, monitor->limits);
     buf_close(&writer.labels);
 }
 

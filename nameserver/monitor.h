@@ -4,6 +4,7 @@
 #define NAMESERVER_MONITOR_H
 
 #include "common/http/server.h"
+#include "nameserver/admission.h"
 #include "nameserver/nameserver.h"
 
 struct nameserver_monitor {
@@ -16,6 +17,8 @@ struct nameserver_monitor {
     _Atomic uint64_t topics;
     _Atomic uint64_t connections;
     _Atomic uint64_t certificate_expiry_ms;
+    _Atomic uint64_t used[BOUND_COUNT];
+    _Atomic uint64_t limits[BOUND_COUNT];
 };
 
 /* Errors: as http_server_start(). */

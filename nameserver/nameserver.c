@@ -41,7 +41,7 @@ enum status nameserver_new(const struct nameserver_options *options, struct name
     list_init(&nameserver->connections);
     list_init(&nameserver->brokers);
     conn_share_init(&nameserver->share, (size_t)4 * CONN_SHARE_MEMORY_MIN);
-    conn_gate_init(&nameserver->gate, (size_t)config_integer(options->settings, "connectionsMax"));
+    conn_gate_init(&nameserver->gate, SIZE_MAX);
     enum status status = listen_host(options, &host) ? STATUS_OK : STATUS_INVALID_ARGUMENT;
     if (status == STATUS_OK) {
         status = kv_config_open(path, &nameserver->kv);
@@ -164,18 +164,13 @@ static void on_pending(struct listener *listener)
     }
     list_append(&nameserver->connections, &connection->in_nameserver);
     nameserver->connection_count++;
-    // The gate closes the oldest instead, so that anonymous clients cannot keep a broker out.
-    if (!nameserver->key_required &&
-        nameserver->connection_count > (size_t)config_integer(settings, "connectionsMax")) {
-        log_warn(nameserver->options.log, "connection rejected: there are too many",
-                 "connectionsMax=%zu", nameserver->connection_count - 1);
-        conn_close(connection->conn, STATUS_LIMIT);
-    }
+    admission_enter(connection);
 }
 
 static void on_command(struct conn *conn, const struct command *command, struct slice frame)
 {
     struct connection *connection = conn_context(conn);
+    admission_on_request(connection, command->code);
     if (command->code != REQUEST_GET_ROUTEINFO_BY_TOPIC) {
         connection->use = USE_OTHER;
     } else if (connection->use == USE_NONE) {
@@ -194,6 +189,7 @@ static void on_close(struct conn *conn, enum status why)
     struct nameserver *nameserver = connection->nameserver;
     (void)why;
     nameserver_forget(connection);
+    admission_leave(connection);
     route_wait_forget(connection);
     size_t before = route_table_broker_count(nameserver->routes);
     route_table_disconnect(nameserver->routes, conn_id(conn));
@@ -296,6 +292,7 @@ static void finish_if_closed(struct nameserver *nameserver)
         rpc_close(nameserver->rpc);
     }
     route_table_free(nameserver->routes);
+    heap_close(&nameserver->admission.order);
     mishaps_close(&nameserver->mishaps);
     kv_config_free(nameserver->kv);
     tls_free(nameserver->tls);

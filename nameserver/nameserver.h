@@ -28,6 +28,9 @@ WARN_UNUSED enum status nameserver_new(const struct nameserver_options *options,
  * Errors: STATUS_INVALID_ARGUMENT  logged. */
 WARN_UNUSED enum status nameserver_check(const struct nameserver_options *options);
 
+/* Lets the bounds follow the host's memory (bytes) and the open file limit; 0: unknown. */
+void nameserver_fit_host(struct nameserver *nameserver, uint64_t memory, uint64_t descriptors);
+
 /* Also listen on externalListenPort, if that is set. Errors: STATUS_IO  logged. */
 WARN_UNUSED enum status nameserver_listen_external(struct nameserver *nameserver);
 

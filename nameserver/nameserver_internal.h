@@ -6,6 +6,7 @@
 #include "common/net/listener.h"
 #include "common/net/rpc.h"
 #include "common/remoting/security/audit.h"
+#include "nameserver/admission.h"
 #include "nameserver/callers.h"
 #include "nameserver/kv_config.h"
 #include "nameserver/missing_topics.h"
@@ -25,6 +26,7 @@ struct connection {
     enum connection_use use;
     uint32_t silent_sweeps; /* How many have seen USE_NONE. */
     struct list in_nameserver;
+    struct heap_node in_admission;
     struct nameserver *nameserver;
     struct conn *conn;
     enum route_view view;
@@ -43,7 +45,8 @@ struct nameserver {
     struct tls *tls; /* NULL: nothing is encrypted. */
     bool tls_only;
     bool key_required;
-    struct conn_gate gate;
+    struct admission admission;
+    struct conn_gate gate; /* Bounds only buffers. */
     struct conn_share share;
     struct list brokers; /* struct connection of a registrar; the last was heard last. */
     struct rpc *rpc;     /* NULL until first used. */

@@ -53,9 +53,13 @@ static void add_diagnosis(struct request *request)
     struct nameserver *nameserver = request->nameserver;
     struct buf *texts = &nameserver->scratch;
     uint64_t expiry_ms = nameserver_certificate_expiry_ms(nameserver);
+    nameserver_put_bounds(nameserver, texts);
+    size_t bounds_size = texts->size;
     buf_reserve(texts, (CALLERS_MAX + 1) * HOST_TEXT_SIZE);
+    command_add(request->response, FIELD_BOUNDS, buf_slice(texts));
     callers_list(&nameserver->callers, request->now_ms, texts);
-    command_add(request->response, FIELD_CALLERS, buf_slice(texts));
+    command_add(request->response, FIELD_CALLERS,
+                slice_of(texts->data + bounds_size, texts->size - bounds_size));
     command_add_i64(request->response, FIELD_EXPIRY, (int64_t)expiry_ms, texts);
 }
 

@@ -22,7 +22,9 @@ static const struct config_key keys[] = {
      "Interval between scans for expired registrations."},
     {"serverChannelMaxIdleTimeSeconds", CONFIG_SECONDS, "120", 0, 86400,
      "Idle time after which a connection is closed. 0: never."},
-    {"connectionsMax", CONFIG_INTEGER, "10000", 1, 1000000, "Most open connections."},
+    {"connectionsMax", CONFIG_INTEGER, "10000", 1, 1000000,
+     "Most open connections. Beyond it, the longest idle one is closed. Unless set, it grows with "
+     "memory, up to 65536."},
     TLS_SERVER_KEYS,
     {"logLevel", CONFIG_TEXT, "info", 0, 0, "Log level: debug, info, warn or error."},
     LOG_FORMAT_KEY,

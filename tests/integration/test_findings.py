@@ -44,6 +44,7 @@ ELSEWHERE = {
     "floating-unreachable": "test_floating", "floating-missing": "test_floating",
     "keepalived-unready": "test_floating", "floating-too-few": "test_floating",
     "node-on-probation": "test_probation",
+    "bound-near": "test_bounds", "bound-reached": "test_bounds",
 }
 lose_tail = LostTail.lose_tail
 del LostTail  # Its tests are not this module's.

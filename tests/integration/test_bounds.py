@@ -1,0 +1,76 @@
+"""A server at one of its bounds tells the operator, and stays within the operator's reach."""
+
+import contextlib
+import socket
+import unittest
+
+from cluster import wait_for
+from findings import expect_finding
+from remoting import Connection, encode
+from web import WebCluster
+
+GROUP = "broker-a"
+LEAKER = "127.0.0.9"
+DEGRADED = 5
+PULL_MESSAGE = 11
+GET_ROUTEINFO_BY_TOPIC = 105
+
+
+class Bounds(unittest.TestCase):
+    def start(self, cluster: WebCluster) -> None:
+        self.cluster = self.enterContext(cluster)
+        self.leaked = self.enterContext(contextlib.ExitStack())
+        cluster.wait_ready()
+        cluster.create_topic("T")
+
+    def leak(self, address: str, count: int) -> None:
+        host, port = address.split(":")
+        for _ in range(count):
+            self.leaked.enter_context(socket.create_connection((host, int(port)), 5, (LEAKER, 0)))
+
+    def expect_reached(self, says: str) -> None:
+        expect_finding(self.cluster, "bound-reached", says=says)
+        self.cluster.cli("cluster", "status", expect=DEGRADED)
+        self.cluster.cli("doctor", expect=DEGRADED)
+
+    def test_connections_of_a_node(self) -> None:
+        self.start(WebCluster(nodes=1, groups=1, settings={"maxConnections": 100}))
+        self.leak(self.cluster.address(1, GROUP), 80)
+        expect_finding(self.cluster, "bound-near", says=f"user is {LEAKER}, with about 80")
+        self.cluster.cli("cluster", "status")
+        self.leak(self.cluster.address(1, GROUP), 25)
+        self.expect_reached("bound of 100 connections (maxConnections)")
+        self.cluster.wait_metric("raftmq_bound_limit", 100, bound="connections")
+        self.leaked.close()
+        expect_finding(self.cluster)
+
+    def test_held_pulls(self) -> None:
+        self.start(WebCluster(nodes=1, groups=1, settings={"maxHeldPulls": 10}))
+        pull = {"consumerGroup": "Wide", "topic": "T", "queueId": "0", "queueOffset": "0",
+                "maxMsgNums": "32", "sysFlag": "6", "subscription": "*",
+                "suspendTimeoutMillis": "120000"}
+        with Connection(self.cluster.address(1, GROUP)) as consumer:
+            consumer.send_raw(encode(PULL_MESSAGE, pull) * 11)
+            self.assertIn("maxHeldPulls", consumer.receive().remark)
+            self.expect_reached("held-pulls (maxHeldPulls), with 10; the biggest user is Wide")
+            self.cluster.wait_metric("raftmq_bound_used", 10, bound="held-pulls")
+
+    def test_a_full_nameserver_serves_clients_and_brokers(self) -> None:
+        cluster = WebCluster(nodes=1, groups=1)
+        cluster.nameserver_settings["connectionsMax"] = 200
+        self.start(cluster)
+        cluster.stop(1)
+        self.leak(cluster.namesrv, 210)
+        cluster.start(1)
+        cluster.wait_ready()
+        with Connection(cluster.namesrv) as client:
+            for _ in range(5):  # Neither it nor the broker loses its connection to the leak.
+                self.leak(cluster.namesrv, 100)
+                client.invoke(GET_ROUTEINFO_BY_TOPIC, {"topic": "T"})
+            self.expect_reached(f"the biggest user is {LEAKER}")
+        wait_for("the metric", lambda: 'bound="nameserver-connections"} 200'
+                 in cluster.http(0, "/metrics").text)
+
+
+if __name__ == "__main__":
+    unittest.main()
