@@ -5,6 +5,7 @@
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/transport/http2.h"
+#include "common/base/min_max.h"
 
 enum { SWEEP_PERIOD_MS = 1000, ANNOUNCE_MS = 500, FINISH_MAX_MS = 2000, DRAIN_TURN_MS = 20 };
 
@@ -27,6 +28,7 @@ void gateway_init(struct gateway *gateway, const struct gateway_ports *ports,
     list_init(&gateway->unflushed);
     list_init(&gateway->leases);
     list_init(&gateway->grants);
+    list_init(&gateway->shortcuts);
     list_init(&gateway->jobs_waiting);
     list_init(&gateway->jobs_running);
     catalog_init(&gateway->catalog, ports, settings);
@@ -83,6 +85,7 @@ uint64_t gateway_turn(struct gateway *gateway)
     }
     continue_drain(gateway, now);
     uint64_t latest = gateway->state == GATEWAY_SERVING ? gateway->sweep_ms : now + DRAIN_TURN_MS;
+    latest = u64_min(latest, shortcuts_check(gateway));
     const struct heap_node *first = heap_first(&gateway->timers);
     uint64_t due = first != NULL && first->due < latest ? first->due : latest;
     return due > now ? due - now : 0;

@@ -67,6 +67,9 @@ struct gateway {
     /* The access rights that those message leases depend on, ordered by their next check. */
     struct list grants;
     size_t lease_count;
+    struct list shortcuts;
+    size_t shortcut_count;
+    uint64_t shortcut_check_ms;
     size_t session_count;
     size_t held; /* Bytes held by all calls and sessions. */
     /* The part of `held` that belongs to connections that have not authenticated. */

@@ -41,6 +41,10 @@ struct gateway_ports {
      * events. */
     void (*hang_up)(void *remote);
 
+    /* The node that this node's replica of a broker group takes for the leader, or 0. May be NULL.
+     */
+    uint8_t (*leader_id)(void *context, int32_t group_number);
+
     /* Call job->run() in another thread, and later job_finished() in this one. */
     void (*run_job)(void *context, struct job *job);
 };

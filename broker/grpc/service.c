@@ -171,6 +171,12 @@ static void port_hang_up(void *remote)
     remote_close(outbound->remote, on_remote_closed, outbound);
 }
 
+static uint8_t port_leader_id(void *context, int32_t group_number)
+{
+    struct grpc_service *service = context;
+    return node_board_signals(service->board)->leader_ids[group_number];
+}
+
 struct work {
     uv_work_t request;
     struct grpc_service *service;
@@ -353,6 +359,7 @@ static void start_gateway(struct grpc_service *service, const struct settings *s
         .dial = port_dial,
         .request = port_request,
         .hang_up = port_hang_up,
+        .leader_id = port_leader_id,
         .run_job = port_run_job,
         .log = &service->log,
     };

@@ -315,6 +315,14 @@ void group_on_tick(uv_timer_t *timer)
     alert_mirror_engine(host);
 }
 
+static void tell_gateway_of_leader(struct group_host *host, uint8_t leader_id)
+{
+    // Every turn comes here, and the groups' threads share the cache line.
+    if (!host->group->metadata && host->signals->leader_ids[host->group->number] != leader_id) {
+        host->signals->leader_ids[host->group->number] = leader_id;
+    }
+}
+
 void group_on_turn_end(void *context)
 {
     struct group_host *host = context;
@@ -326,6 +334,7 @@ void group_on_turn_end(void *context)
     }
     group_found(host);
     leader_link_update(&host->leader);
+    tell_gateway_of_leader(host, (uint8_t)host->broker.state.leader_id);
     broker_turn_end(&host->broker);
     registrar_turn_end(host->registrar);
     ticks_turn_end(host);
@@ -392,6 +401,7 @@ static void close_network(struct group_host *host)
     standby_host_stop(host->standby);
     group_forget_leader(host);
     group_monitor_closing(host);
+    tell_gateway_of_leader(host, 0);
     leader_link_close(&host->leader);
     if (host->peer_calls != NULL) {
         peer_calls_close(host->peer_calls);

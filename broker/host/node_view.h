@@ -34,6 +34,8 @@ struct node_signals {
     /* The id of a restored cluster that replaces this node's and does not include it; 0 if none. */
     _Atomic uint64_t successor_id;
     _Atomic uint64_t mirror_ticks; /* Rises while this node leads a group that has a mirror. */
+    /* By group number, the leader that this node's replica knows; 0 if none. */
+    _Atomic uint8_t leader_ids[UINT16_MAX + 1];
     struct floating_signals floating;
 };
 

@@ -39,6 +39,9 @@ enum { LIST_DELAYED_MAX = 1000 };
 /* Of PROPOSE: only the leader of this term may log the batch, and it must not forward it. */
 #define FIELD_FORWARD_TERM "rmqTerm"
 
+/* In GATEWAY_HELLO: the client is connected to a follower too. A leader that agrees repeats it. */
+#define FIELD_SHORTCUT "rmqShortcut"
+
 /* On an error response: the number of the enum status (response_status.h). */
 #define FIELD_STATUS "status"
 

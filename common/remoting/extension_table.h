@@ -104,9 +104,9 @@
         "Permits the follower to go offline; SYSTEM_BUSY if not now")                              \
     SERVED(GATEWAY_HELLO, 7154, HERE, ACL_ALL, NODE, NOTHING, REQ_IN_RECORD,                       \
         process_gateway_hello,                                                                     \
-        "`rmqHost`",                                                                               \
+        "`rmqHost`; optional `rmqShortcut`",                                                       \
         "From a gRPC gateway to any replica: the connection becomes that client's and loses "      \
-        "its node rights")                                                                         \
+        "its node rights. A leader returns `rmqShortcut` if it takes a second connection")         \
     SERVED(CHANNEL_STALLED, 7159, HERE, ACL_ALL, NODE, NOTHING, 0, process_channel_stalled,        \
         "`channel`, `on`",                                                                         \
         "Oneway: that client does not read, or reads again")                                       \

@@ -82,6 +82,7 @@ struct channel {
     struct host host;   /* The client's address. */
     bool has_cluster_key;
     bool from_gateway;          /* A gRPC client is behind it, so its cluster key does not count. */
+    bool shortcut;              /* That client's second connection; it registers on the other. */
     struct principal principal; /* Of its last authenticated request. */
     struct holder *holder;      /* NULL until channel_holder(). */
     struct account *account;    /* Of the user for whose quota it counts; NULL: for none. */

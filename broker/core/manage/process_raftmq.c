@@ -4,6 +4,7 @@
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/manage/processors.h"
+#include "broker/machine/state/feature.h"
 #include "common/remoting/extension.h"
 
 #include <inttypes.h>
@@ -29,7 +30,6 @@ enum status process_gateway_hello(struct broker *broker, struct request *request
 {
     struct channel *channel = request->channel;
     struct slice client;
-    (void)broker;
     if (channel->member_id != 0 || channel->via != NULL) {
         return request_fail(request, STATUS_INVALID_ARGUMENT, "a replica is not a gateway");
     }
@@ -38,6 +38,15 @@ enum status process_gateway_hello(struct broker *broker, struct request *request
     if (!command_find(request->command, FIELD_FORWARD_HOST, &client) ||
         host_parse_ipv4(client, &channel->host) != STATUS_OK) {
         channel->host = (struct host){0}; // Address rules must never see the node's instead.
+    }
+    // A shortcut is optional, so it must not take the place of another client's only connection.
+    size_t connections = broker->channels.by_id.count - broker->channels.remotes.count;
+    channel->shortcut = command_find(request->command, FIELD_SHORTCUT, &(struct slice){0}) &&
+                        broker_leads(broker) &&
+                        machine_feature_level(broker->machine) >= FEATURE_LEVEL_6 &&
+                        connections <= broker->settings->connections_max / 2;
+    if (channel->shortcut) {
+        request_add_text(request, FIELD_SHORTCUT, slice_text("true"));
     }
     return STATUS_OK;
 }

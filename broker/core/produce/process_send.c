@@ -346,7 +346,9 @@ static enum status check_transaction(struct broker *broker, struct request *requ
         return request_fail(request, STATUS_MESSAGE_ILLEGAL,
                             "a half message needs its producer group in property PGROUP");
     }
-    half_senders_meet(&broker->txn->senders, &broker->channels, request->channel);
+    if (!request->channel->shortcut) {
+        half_senders_meet(&broker->txn->senders, &broker->channels, request->channel);
+    }
     return STATUS_OK;
 }
 

@@ -473,7 +473,7 @@ void quota_count_fetched(struct broker *broker, const struct reply_to *to, const
 enum status quota_admit_connection(struct broker *broker, struct request *request)
 {
     struct channel *channel = request->channel;
-    if (channel->account != NULL || channel->via != NULL ||
+    if (channel->account != NULL || channel->via != NULL || channel->shortcut ||
         channel->principal.kind != PRINCIPAL_USER) {
         return STATUS_OK;
     }

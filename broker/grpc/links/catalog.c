@@ -81,10 +81,12 @@ void catalog_init(struct catalog *catalog, const struct gateway_ports *ports,
         const struct group_settings *group = &settings->groups[i];
         struct target *target = add(catalog, &group->name);
         target->local = true;
+        target->number = group->number;
         target->source = TARGET_CONFIGURED;
         target->addresses.hosts[target->addresses.count++] = reachable(group->client_bind);
         for (size_t j = 0; j < group->member_count; j++) {
             struct host host = group->members[j].client_host;
+            target->replicas[group->members[j].id] = host;
             if (host.port != 0 && !host_equals(host, target->addresses.hosts[0])) {
                 target->addresses.hosts[target->addresses.count++] = host;
             }
@@ -128,6 +130,7 @@ static void locate(const struct settings *settings, const struct topology *topol
     struct node_set serving = serving_replicas(topology, group);
     struct link_addresses *addresses = &target->addresses;
     addresses->count = 0;
+    target->number = configured != NULL ? configured->number : group->number;
     target->local = node_set_has(&serving, settings->node_id);
     if (target->local) {
         addresses->hosts[addresses->count++] =
@@ -143,6 +146,7 @@ static void locate(const struct settings *settings, const struct topology *topol
             member != NULL && member->client_host.port != 0
                 ? member->client_host
                 : topology_address(topology, group->number, topology->nodes[id].client_host);
+        target->replicas[id] = host;
         if (host.port != 0 && !(target->local && host_equals(host, addresses->hosts[0]))) {
             addresses->hosts[addresses->count++] = host;
         }

@@ -29,6 +29,9 @@ struct target {
     bool local;   /* This node has a replica of the group, and its address comes first. */
     enum target_source source;
     struct link_addresses addresses;
+    /* Of a local group: its number, and its replicas' addresses by node id; port 0: unknown. */
+    int32_t number;
+    struct host replicas[NODE_ID_MAX + 1];
     uint64_t listed_ms; /* When a nameserver last listed the group. */
     /* The group failed recently. Until this time, other groups are preferred where there is a
      * choice. */

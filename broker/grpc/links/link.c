@@ -4,14 +4,19 @@
 /* After losing a connection that lasted this long, start again with the preferred address. */
 enum { STABLE_MS = 30000 };
 
+static void draft_hello(const struct link *link, char host[HOST_TEXT_SIZE], struct draft *hello)
+{
+    draft_init(hello, REQUEST_RAFTMQ_GATEWAY_HELLO);
+    draft_text(hello, FIELD_FORWARD_HOST, slice_text(host_text(*link->client, host)));
+}
+
 /* Sends GATEWAY_HELLO, which names the client and gives up the node's rights. It must precede every
  * request of the client. */
 static bool introduce_client(struct link *link)
 {
     struct draft hello;
     char host[HOST_TEXT_SIZE];
-    draft_init(&hello, REQUEST_RAFTMQ_GATEWAY_HELLO);
-    draft_text(&hello, FIELD_FORWARD_HOST, slice_text(host_text(*link->client, host)));
+    draft_hello(link, host, &hello);
     return link->ports->request(link->remote, &hello.command, 0, NULL, NULL);
 }
 
@@ -65,6 +70,20 @@ void link_request(struct link *link, struct draft *draft, uint64_t timeout_ms, l
     if (done != NULL) {
         done(context, STATUS_CONNECT_FAILED, NULL);
     }
+}
+
+void link_open_shortcut(struct link *link, const struct link *usual, struct host host,
+                        uint64_t timeout_ms, link_cb *done, void *context)
+{
+    static const struct link_addresses none;
+    struct draft hello;
+    char client[HOST_TEXT_SIZE];
+    *link = (struct link){
+        .ports = usual->ports, .addresses = &none, .client = usual->client, .host = host};
+    link->remote = link->ports->dial(link->ports->context, link, host);
+    draft_hello(link, client, &hello);
+    draft_flag(&hello, FIELD_SHORTCUT, true);
+    link_request(link, &hello, timeout_ms, done, context);
 }
 
 void link_notify(struct link *link, struct draft *draft)

@@ -39,6 +39,11 @@ struct link {
  * with STATUS_CONNECT_FAILED. */
 void link_request(struct link *link, struct draft *draft, uint64_t timeout_ms, link_cb *done,
                   void *context);
+/* Overwrites *link, which must have no connection, with one to the leader at `host` for the client
+ * of `usual`. It never dials again. `done` gets the response to GATEWAY_HELLO, as in
+ * link_request(). */
+void link_open_shortcut(struct link *link, const struct link *usual, struct host host,
+                        uint64_t timeout_ms, link_cb *done, void *context);
 /* Sends a one-way request, with no guarantee that it arrives. */
 void link_notify(struct link *link, struct draft *draft);
 /* Closes the link permanently. Pending requests fail later, and new ones fail at once. */

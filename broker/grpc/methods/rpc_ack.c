@@ -10,6 +10,7 @@
 
 struct settling {
     struct receipt receipt;
+    enum call_path ack_path;
     bool maybe_acked; /* An earlier attempt had an unknown outcome. */
     Pb__AckMessageResponse *acks;
 };
@@ -24,6 +25,9 @@ static struct settling *begin(struct call *call, const Pb__Resource *group,
     struct settling *settling = arena_alloc(&call->arena, sizeof *settling);
     settling->receipt.group = proto_name(group);
     settling->receipt.topic = proto_name(topic);
+    // The repeat of a stored acknowledgement fails. A push consumer ignores that, but a simple
+    // consumer would tell its application, so it relies on the follower's serials.
+    settling->ack_path = call->session->leases.held.count > 0 ? PATH_SHORT_AWAITED : PATH_USUAL;
     call->work = settling;
     return settling;
 }
@@ -55,7 +59,7 @@ static void send_ack(struct call *call, call_response_step *step)
     struct settling *settling = call->work;
     struct draft draft;
     receipt_draft(&settling->receipt, REQUEST_ACK_MESSAGE, &call->arena, &draft);
-    upstream_ask(call, settling->receipt.target, &draft, step);
+    upstream_ask_by(call, settling->ack_path, settling->receipt.target, &draft, step);
 }
 
 static void ack_next(struct call *call);

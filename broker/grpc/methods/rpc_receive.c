@@ -229,7 +229,8 @@ static void pop(struct call *call, struct target *target)
     draft_number(&draft, "pollTime", 0);
     draft_number(&draft, "attemptId", receiving->attempt_id);
     draft_number(&draft, POP_FIELD_RANK, rank_min(receiving));
-    upstream_ask(call, target, &draft, on_popped);
+    upstream_ask_by(call, request->auto_renew && !receiving->lite ? PATH_SHORT_AWAITED : PATH_USUAL,
+                    target, &draft, on_popped);
 }
 
 static void reply_empty(struct call *call)
@@ -277,7 +278,8 @@ static void end_round(struct call *call, const struct topic_view *view)
         watch_wait(call, view, &draft, ms, begin_round);
     } else if (is_assigned(call, view, receiving->assigned)) {
         draft_number(&draft, "pollTime", (int64_t)ms);
-        upstream_ask(call, receiving->assigned, &draft, on_notified);
+        upstream_ask_by(call, receiving->lite ? PATH_USUAL : PATH_SHORT, receiving->assigned,
+                        &draft, on_notified);
     } else {
         call_wait(call, NULL, ROUND_MIN_MS, begin_round);
     }

@@ -41,6 +41,7 @@ struct sending {
 
 static void send_next(struct call *call);
 static void choose_again(struct call *call);
+static struct slice key_of(const Pb__SystemProperties *system);
 
 static struct outgoing *current(const struct sending *sending)
 {
@@ -118,6 +119,7 @@ static void on_sent(struct call *call, const struct command *response)
     }
     if (response->code != RESPONSE_SUCCESS) {
         Pb__Status *status = upstream_status(call, response);
+        topics_note_failed_send(call->gateway, proto_name(current(sending)->message->topic));
         if (type == PB__MESSAGE_TYPE__DELAY && response->code == RESPONSE_MESSAGE_ILLEGAL) {
             status->code = PB__CODE__ILLEGAL_DELIVERY_TIME;
         }
@@ -165,7 +167,9 @@ static void send_next(struct call *call)
     if (!half) {
         send_serials_put(&sending->serials, call, sending->response->n_entries, &draft.command);
     }
-    upstream_ask(call, probed != NULL ? probed : outgoing->target, &draft, on_sent);
+    // Keyed messages keep one connection, so that concurrent ones do not overtake each other.
+    enum call_path path = key_of(message->system_properties).size > 0 ? PATH_USUAL : PATH_SHORT;
+    upstream_ask_by(call, path, probed != NULL ? probed : outgoing->target, &draft, on_sent);
 }
 
 /* Returns the key that keeps related messages in one queue: the message group or the lite topic. It

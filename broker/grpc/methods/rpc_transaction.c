@@ -74,7 +74,8 @@ void rpc_end_transaction(struct call *call)
     draft_number(&draft, "tranStateTableOffset", token.half_offset);
     draft_number(&draft, "commitOrRollback", commit ? SYS_FLAG_COMMIT : SYS_FLAG_ROLLBACK);
     draft_flag(&draft, "fromTransactionCheck", from_check);
-    upstream_ask(call, target, &draft, provisional ? respond : on_decided);
+    upstream_ask_by(call, from_check ? PATH_USUAL : PATH_SHORT, target, &draft,
+                    provisional ? respond : on_decided);
 }
 
 /* A transaction check-back on its way to a gRPC producer. */

@@ -108,6 +108,7 @@ static void session_close(struct session *session)
     for (size_t i = 0; i < TARGETS_MAX; i++) {
         if (session->links[i] != NULL) {
             link_disconnect(&session->links[i]->link);
+            shortcut_close(session->links[i]);
         }
     }
     session_release(session);

@@ -5,6 +5,7 @@
 #define BROKER_GRPC_SESSIONS_SESSION_H
 
 #include "broker/grpc/deliveries/leases.h"
+#include "broker/grpc/sessions/shortcut.h"
 #include "broker/grpc/transport/call.h"
 #include "common/remoting/attributes/retry_policy.h"
 
@@ -27,6 +28,7 @@ struct session_link {
     struct link link;
     struct session *session;
     struct target *target;
+    struct shortcut shortcut;
 };
 
 /* The state that a client's receive calls share, for one consumer group and topic in one broker

@@ -150,7 +150,7 @@ static struct topic_view *find_or_add(struct gateway *gateway, struct slice name
     }
     struct topic_view *view = mem_zalloc(sizeof *view);
     view->gateway = gateway;
-    view->rotation = random_below(&gateway->random, UINT32_MAX);
+    view->rotation.next = random_below(&gateway->random, UINT32_MAX);
     list_init(&view->waiting);
     ASSERT(name_set(&view->name, name));
     map_put(&gateway->topics, &view->node, name_slice(&view->name));
@@ -223,6 +223,14 @@ void topics_note_absent(struct gateway *gateway, struct slice name, const struct
     }
 }
 
+void topics_note_failed_send(struct gateway *gateway, struct slice name)
+{
+    struct map_node *node = map_find(&gateway->topics, name);
+    if (node != NULL) {
+        rotation_spread(&CONTAINER_OF(node, struct topic_view, node)->rotation);
+    }
+}
+
 void topics_expire(struct gateway *gateway)
 {
     uint64_t now = gateway_now(gateway);
@@ -274,10 +282,13 @@ static struct target *choose_among(struct topic_view *view, enum candidates cand
     // range of buckets, and the same hash would not spread them.
     uint64_t hash = (uint64_t)java_hash_code(key);
     *queue_id = key.size > 0 ? jump_hash(candidates == QUEUES_CONFIGURED ? hash : ~hash, total)
-                             : (int32_t)(view->rotation++ % (uint64_t)total);
+                             : (int32_t)(view->rotation.next % (uint64_t)total);
     size_t at = 0;
     while (*queue_id >= counts[at]) {
         *queue_id -= counts[at++];
+    }
+    if (key.size == 0) {
+        rotation_advance(&view->rotation, *queue_id, counts[at], total, gateway_now(view->gateway));
     }
     return catalog->groups[at];
 }

@@ -7,6 +7,7 @@
 #ifndef BROKER_GRPC_SESSIONS_TOPICS_H
 #define BROKER_GRPC_SESSIONS_TOPICS_H
 
+#include "broker/grpc/sessions/rotation.h"
 #include "broker/grpc/transport/call.h"
 
 enum shard_state { SHARD_UNKNOWN, SHARD_ABSENT, SHARD_PRESENT };
@@ -38,7 +39,7 @@ struct topic_view {
     uint64_t asked_ms;     /* When the current or last refresh began. */
     uint64_t refreshed_ms; /* When the last complete refresh began. */
     struct list waiting;
-    uint64_t rotation;
+    struct rotation rotation;
 };
 
 enum topic_need {
@@ -63,6 +64,9 @@ struct topic_view *topics_require_since(struct call *call, struct slice name, en
 
 /* Records that `target` has responded that it lacks the topic. */
 void topics_note_absent(struct gateway *gateway, struct slice name, const struct target *target);
+
+/* Records that a send to the topic has failed; see rotation_spread(). */
+void topics_note_failed_send(struct gateway *gateway, struct slice name);
 
 /* Returns the number of the topic's queues that producers may use in the broker group `target`. */
 static inline int32_t topic_writable(const struct topic_view *view, const struct target *target)

@@ -27,7 +27,12 @@ static void on_response(void *context, enum status status, const struct command 
     // A timeout under a client's short deadline says nothing about the broker group, so it must not
     // make other clients avoid the group.
     bool impatient = status == STATUS_TIMED_OUT && call->timeout_ms < SLOW_MS;
-    if (upstream_unavailable(response) && !call_cancelled(call) && !impatient) {
+    bool failed = upstream_unavailable(response) && !impatient;
+    enum shortcut_outcome outcome = failed ? SHORTCUT_UNAVAILABLE : SHORTCUT_REJECTED;
+    shortcut_end_request(call, response->code == RESPONSE_SUCCESS ? SHORTCUT_SUCCEEDED : outcome);
+    // Nor does a lost shortcut.
+    bool rerouted = call->took_shortcut && status != STATUS_OK && status != STATUS_TIMED_OUT;
+    if (failed && !call_cancelled(call) && !rerouted) {
         target_avoid(call->target);
     }
     call->on_response(call, response);
@@ -45,13 +50,15 @@ void upstream_ask(struct call *call, struct target *target, struct draft *draft,
     upstream_ask_within(call, target, draft, UINT64_MAX, step);
 }
 
-void upstream_ask_within(struct call *call, struct target *target, struct draft *draft,
-                         uint64_t timeout_ms, call_response_step *step)
+static void ask(struct call *call, enum call_path path, struct target *target, struct draft *draft,
+                uint64_t timeout_ms, call_response_step *step)
 {
     ASSERT(call->state == CALL_RUNNING);
     uint64_t remaining_ms = u64_min(call_remaining_ms(call), timeout_ms);
     call->target = target;
+    call->path = path;
     call->on_response = step;
+    struct link *link = shortcut_begin_request(call);
     if (remaining_ms == 0) {
         // Send nothing after the deadline. The client may have retried already, and a late send
         // would break its order.
@@ -64,8 +71,19 @@ void upstream_ask_within(struct call *call, struct target *target, struct draft 
         draft_number(draft, FIELD_DELAY_MAX, (int64_t)(remaining_ms / DELAY_DIVISOR));
     }
     command_add_grpc_credential(&draft->command, call->authorization, call->date_time);
-    link_request(&session_link(call->session, target)->link, draft, remaining_ms, on_response,
-                 call);
+    link_request(link, draft, remaining_ms, on_response, call);
+}
+
+void upstream_ask_within(struct call *call, struct target *target, struct draft *draft,
+                         uint64_t timeout_ms, call_response_step *step)
+{
+    ask(call, PATH_USUAL, target, draft, timeout_ms, step);
+}
+
+void upstream_ask_by(struct call *call, enum call_path path, struct target *target,
+                     struct draft *draft, call_response_step *step)
+{
+    ask(call, path, target, draft, UINT64_MAX, step);
 }
 
 bool upstream_unavailable(const struct command *response)
@@ -79,7 +97,7 @@ bool upstream_retry(struct call *call, const struct command *response, call_step
         call_remaining_ms(call) <= 2 * (uint64_t)RETRY_PAUSE_MS) {
         return false;
     }
-    call_wait(call, NULL, RETRY_PAUSE_MS, step);
+    call_wait(call, NULL, call->took_shortcut ? 0 : RETRY_PAUSE_MS, step);
     return true;
 }
 

@@ -12,6 +12,9 @@ enum { UPSTREAM_NOT_SENT = -1, UPSTREAM_LOST = -2, UPSTREAM_TIMED_OUT = -3 };
  * call was cancelled meanwhile. */
 void upstream_ask(struct call *call, struct target *target, struct draft *draft,
                   call_response_step *step);
+/* Like upstream_ask(), but by `path`. */
+void upstream_ask_by(struct call *call, enum call_path path, struct target *target,
+                     struct draft *draft, call_response_step *step);
 /* Like upstream_ask(), but waits no longer than `timeout_ms`. */
 void upstream_ask_within(struct call *call, struct target *target, struct draft *draft,
                          uint64_t timeout_ms, call_response_step *step);

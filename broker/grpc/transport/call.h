@@ -54,6 +54,14 @@ struct method {
     bool carries_body;
 };
 
+/* Whether a request to a broker group may take the client's shortcut (sessions/shortcut.h). */
+enum call_path {
+    PATH_USUAL,
+    PATH_SHORT, /* The call can repeat the request without harm. */
+    /* A lost response costs something, so a shortcut that closes waits briefly for it. */
+    PATH_SHORT_AWAITED,
+};
+
 /* How much of a response has gone to the socket. */
 enum call_sent { CALL_SENT_NOTHING, CALL_SENT_PART, CALL_SENT_ALL };
 
@@ -111,8 +119,10 @@ struct call {
     struct heap_node timer;
     struct list in_queue;
     call_step *resume;
-    /* The next four members belong to upstream.c. */
+    /* The next six members belong to upstream.c. */
     struct target *target;
+    enum call_path path;
+    bool took_shortcut;
     call_response_step *on_response;
     call_step *then;
     struct question *question;

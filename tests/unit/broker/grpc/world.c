@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-enum { NAMESERVER_PORT = 9876, FIRST_PORT = 11000, WAIT_MAX_MS = 120000 };
+enum { NAMESERVER_PORT = 9876, FIRST_PORT = 11000, LEADER_ADDRESS = 2, WAIT_MAX_MS = 120000 };
 enum { FRAME_HEADER_SIZE = 9, FRAME_PAYLOAD_MAX = 16384, MESSAGE_PREFIX_SIZE = 5 };
 enum { FRAME_DATA = 0, FRAME_HEADERS = 1, FRAME_RESET = 3, FRAME_SETTINGS = 4, FRAME_WINDOW = 8 };
 enum { END_STREAM = 1, END_HEADERS = 4 };
@@ -37,15 +37,21 @@ uint64_t world_now(void)
     return world.groups[0]->now_ms;
 }
 
+/* The last replica is on the gateway's node. */
+static struct harness_replica *replica_at(struct host host)
+{
+    struct harness *harness = world.groups[host.port - FIRST_PORT];
+    return &harness->replicas[host.address == LEADER_ADDRESS ? 0 : harness->replica_count - 1];
+}
+
 static void *port_dial(void *context, struct link *link, struct host host)
 {
     struct remote *remote = mem_zalloc(sizeof *remote);
     (void)context;
     remote->link = link;
     remote->group = host.port == NAMESERVER_PORT ? WORLD_GROUPS_MAX : host.port - FIRST_PORT;
-    remote->pipe = host.port == NAMESERVER_PORT
-                       ? mem_zalloc(sizeof *remote->pipe)
-                       : harness_connect(harness_leader(world.groups[remote->group]), host.port);
+    remote->pipe = host.port == NAMESERVER_PORT ? mem_zalloc(sizeof *remote->pipe)
+                                                : harness_connect(replica_at(host), host.port);
     list_init(&remote->pending);
     list_append(&world.remotes, &remote->in_world);
     return remote;
@@ -93,6 +99,7 @@ static bool port_request(void *handle, struct command *request, uint64_t timeout
     struct buf scratch = {0};
     struct command decoded;
     moved = true;
+    world.requests++;
     request->opaque = ++remote->opaque;
     request->flag = done == NULL ? COMMAND_FLAG_ONEWAY : 0;
     if (done != NULL) {
@@ -118,6 +125,13 @@ static bool port_request(void *handle, struct command *request, uint64_t timeout
 static void port_hang_up(void *handle)
 {
     ((struct remote *)handle)->link = NULL;
+}
+
+static uint8_t port_leader_id(void *context, int32_t group_number)
+{
+    (void)context;
+    (void)group_number;
+    return world.leader_id;
 }
 
 static void port_run_job(void *context, struct job *job)
@@ -170,7 +184,9 @@ static void serve(struct remote *remote)
     // Callbacks make the broker write more, so read from a copy of the pipe.
     struct harness_pipe received = {.written = remote->pipe->written};
     remote->pipe->written = (struct buf){0};
-    while (harness_receive(&received, &command)) {
+    bool silent = world.leaders_silent && remote->link != NULL &&
+                  remote->link->host.address == LEADER_ADDRESS;
+    while (!silent && harness_receive(&received, &command)) {
         pass_on(remote, &command);
     }
     buf_close(&received.written);
@@ -412,14 +428,19 @@ void *stream_next(struct stream *stream, const ProtobufCMessageDescriptor *type)
 
 /* --- Life --------------------------------------------------------------------------------- */
 
-static void add_group(size_t index, uint32_t feature_level)
+static void add_group(size_t index, size_t replicas, uint32_t feature_level)
 {
     char name[] = "broker-a";
-    struct harness *harness = world.groups[index] = harness_new(1);
+    struct harness *harness = world.groups[index] = harness_new(replicas);
     struct harness_replica *replica = harness_leader(harness);
     struct buf *entry;
     name[sizeof name - 2] = (char)('a' + index);
-    assert_true(name_set(&replica->group.name, slice_text(name)));
+    for (size_t i = 0; i < replicas; i++) {
+        assert_true(name_set(&harness->replicas[i].group.name, slice_text(name)));
+        if (i > 0) {
+            harness_link(&harness->replicas[i]);
+        }
+    }
     replica->group.client_bind = (struct host){.address = 1, .port = FIRST_PORT + (uint32_t)index};
     assert_int_equal(proposer_begin(&replica->broker.proposer, 32, &entry), STATUS_OK);
     entry_put_feature_level(entry, feature_level);
@@ -427,19 +448,22 @@ static void add_group(size_t index, uint32_t feature_level)
     harness_commit(harness);
 }
 
-void world_open(size_t group_count, uint32_t feature_level, uint64_t seed)
+static void open_with(size_t group_count, size_t replicas, uint32_t feature_level, uint64_t seed)
 {
-    world = (struct world){.group_count = group_count};
+    world = (struct world){.group_count = group_count, .leader_id = 1};
     list_init(&world.remotes);
     list_init(&world.clients);
     for (size_t i = 0; i < group_count; i++) {
-        add_group(i, feature_level);
+        add_group(i, replicas, feature_level);
     }
     world.settings = harness_leader(world.groups[0])->settings;
+    world.settings.node_id = replicas;
     world.settings.group_count = group_count;
     for (size_t i = 0; i < group_count; i++) {
         world.settings.groups[i] = harness_leader(world.groups[i])->group;
-        world.settings.groups[i].member_count = 0;
+        world.settings.groups[i].member_count = replicas - 1;
+        world.settings.groups[i].members[0].client_host =
+            (struct host){.address = LEADER_ADDRESS, .port = FIRST_PORT + (uint32_t)i};
     }
     world.settings.nameserver_count = 1;
     world.settings.nameservers[0] = (struct host){.address = 1, .port = NAMESERVER_PORT};
@@ -450,9 +474,20 @@ void world_open(size_t group_count, uint32_t feature_level, uint64_t seed)
                                          .dial = port_dial,
                                          .request = port_request,
                                          .hang_up = port_hang_up,
+                                         .leader_id = port_leader_id,
                                          .run_job = port_run_job};
     gateway_init(&world.gateway, &world.ports, &world.settings, (struct random){seed});
     world_settle();
+}
+
+void world_open(size_t group_count, uint32_t feature_level, uint64_t seed)
+{
+    open_with(group_count, 1, feature_level, seed);
+}
+
+void world_open_following(size_t group_count, uint32_t feature_level)
+{
+    open_with(group_count, 2, feature_level, 1);
 }
 
 void world_close(void)

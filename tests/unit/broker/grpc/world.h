@@ -1,5 +1,5 @@
 /* A gateway on its ports, between HTTP/2 clients and real broker cores, without sockets or real
- * time. Each broker group is a harness with one replica, and the nameserver is imitated. Nothing
+ * time. Each broker group is a harness, and the nameserver is imitated. Nothing
  * moves between calls of world_turn(). One world exists at a time. */
 #ifndef TESTS_UNIT_BROKER_GRPC_WORLD_H
 #define TESTS_UNIT_BROKER_GRPC_WORLD_H
@@ -40,7 +40,10 @@ struct world {
     struct harness *groups[WORLD_GROUPS_MAX]; /* broker-a, broker-b, ... */
     bool wiped[WORLD_GROUPS_MAX];             /* The nameserver lists it as read-only. */
     bool nameserver_hung;
-    bool jobs_blocked; /* Other threads make no progress. */
+    bool leaders_silent; /* Responses on direct connections to other nodes' leaders are lost. */
+    uint8_t leader_id;   /* The leader that the gateway's node knows in every group; 0: none. */
+    size_t requests;     /* That the gateway has made. */
+    bool jobs_blocked;   /* Other threads make no progress. */
     /* A broker's response that a closed connection did not deliver. May be NULL. */
     void (*on_lost)(size_t group, const struct command *response);
     struct arena arena; /* For whatever a test builds or decodes. */
@@ -54,6 +57,8 @@ struct world {
 extern struct world world;
 
 void world_open(size_t group_count, uint32_t feature_level, uint64_t seed);
+/* The same, but the gateway is on node 2, which follows node 1 in every group. */
+void world_open_following(size_t group_count, uint32_t feature_level);
 /* Asserts that the gateway has released everything. */
 void world_close(void);
 uint64_t world_now(void);
