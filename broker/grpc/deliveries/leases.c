@@ -13,6 +13,8 @@ enum {
     LEASE_AGE_MAX_MS = 3 * 3600 * 1000,
     SESSION_LEASES_MAX = 16384,
     GATEWAY_LEASES_MAX = 262144,
+    /* A client with fewer may always receive, so that the backlogs of others do not stop it. */
+    SESSION_LEASES_MIN = 32,
 };
 
 struct lease_key {
@@ -60,7 +62,8 @@ static struct lease_key key_of(const struct receipt *receipt)
 bool leases_full(const struct leases *leases)
 {
     return leases->held.count >= SESSION_LEASES_MAX ||
-           leases->gateway->lease_count >= GATEWAY_LEASES_MAX;
+           (leases->held.count >= SESSION_LEASES_MIN &&
+            leases->gateway->lease_count >= GATEWAY_LEASES_MAX);
 }
 
 static void schedule(struct gateway *gateway, struct lease *lease)

@@ -16,6 +16,7 @@ enum {
     TIMEOUT_DEFAULT_MS = 30000,
     TIMEOUT_MAX_MS = 3600 * 1000,
     DEADLINE_MARGIN_MS = 200,
+    OVERLOAD_PAUSE_MS = 1000,
 };
 
 static void recharge(struct call *call)
@@ -59,6 +60,9 @@ static void finish(struct call *call, enum grpc_status status, const char *messa
     if (call->request != NULL && call->method != NULL && call->method->kind != METHOD_STREAM) {
         call->gateway->running_calls--;
     }
+    if (call->state == CALL_SHED && call->connection != NULL) {
+        call->connection->shed_calls--;
+    }
     if (call->state != CALL_FINISHED) {
         enum call_result result = status == GRPC_OK ? call->result : CALL_RESULT_REJECTED;
         call->gateway->handlers->count_call(call,
@@ -96,6 +100,35 @@ void call_finish(struct call *call)
 static void on_request_timeout(struct call *call)
 {
     finish(call, GRPC_DEADLINE_EXCEEDED, "the request did not arrive in time");
+}
+
+/* The least duration of a call that meets a bound. A push consumer repeats it after 20 ms, and a
+ * simple consumer's loop at once. */
+static uint64_t overload_pause_ms(const struct call *call)
+{
+    return u64_min(call->timeout_ms / 3, OVERLOAD_PAUSE_MS);
+}
+
+static void finish_exhausted(struct call *call)
+{
+    finish(call, GRPC_RESOURCE_EXHAUSTED, "too many bytes are in flight");
+}
+
+static void reject_for_memory(struct call *call)
+{
+    // A stream that has begun to run still needs its metadata when it ends.
+    if (call->session != NULL || call->connection->shed_calls == CALLS_SHED_MAX) {
+        finish_exhausted(call);
+        return;
+    }
+    call->connection->shed_calls++;
+    call->input_ended = true;
+    call->state = CALL_SHED;
+    arena_close(&call->arena);
+    arena_close(&call->metadata);
+    buf_close(&call->in);
+    budget_charge(call->gateway, call->connection, &call->charged, 0);
+    start_timer(call, overload_pause_ms(call), finish_exhausted);
 }
 
 struct call *call_new(struct connection *connection, int32_t stream_id)
@@ -191,6 +224,8 @@ void call_on_headers_end(struct call *call)
         finish(call, GRPC_INTERNAL, "the content type must be application/grpc");
     } else if (call->method == NULL) {
         finish(call, GRPC_UNIMPLEMENTED, "this method is not implemented");
+    } else if (!budget_allows(call->connection, 0)) {
+        reject_for_memory(call);
     } else if (call->method->kind == METHOD_STREAM) {
         run(call);
     }
@@ -226,7 +261,7 @@ static void read_request(struct call *call)
     } else if (!stream && input.size > PREFIX_SIZE + size) {
         finish(call, GRPC_INTERNAL, "this method takes one request");
     } else if (complete && !budget_allows(call->connection, 0)) {
-        finish(call, GRPC_RESOURCE_EXHAUSTED, "too many bytes are in flight");
+        reject_for_memory(call);
     } else if (complete && (stream || call->input_ended)) {
         decode_and_run(call, slice_of(input.data + PREFIX_SIZE, size));
     } else if (call->input_ended && stream && input.size == 0) {
@@ -248,7 +283,7 @@ void call_on_data(struct call *call, struct slice data)
         if (call->state == CALL_RUNNING) {
             call->connection->streams->reset(call);
         } else {
-            finish(call, GRPC_RESOURCE_EXHAUSTED, "too many bytes are in flight");
+            reject_for_memory(call);
         }
         return;
     }
@@ -359,11 +394,22 @@ void call_reply(struct call *call, const ProtobufCMessage *message)
     call_finish(call);
 }
 
+static void reply_after_pause(struct call *call)
+{
+    call_reply(call, call->paused_response);
+}
+
 void call_reply_status(struct call *call, Pb__Status *status)
 {
     Pb__StatusResponse *response = PROTO_NEW(&call->arena, status_response);
     response->status = status;
-    call_reply(call, &response->base);
+    uint64_t spent_ms = gateway_now(call->gateway) - call->started_ms;
+    if (status->code == PB__CODE__TOO_MANY_REQUESTS && spent_ms < overload_pause_ms(call)) {
+        call->paused_response = &response->base;
+        call_wait(call, NULL, overload_pause_ms(call) - spent_ms, reply_after_pause);
+    } else {
+        call_reply(call, &response->base);
+    }
 }
 
 uint64_t call_remaining_ms(const struct call *call)

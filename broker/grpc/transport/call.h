@@ -11,6 +11,7 @@
 #include "broker/grpc/transport/connection.h"
 
 enum {
+    CALLS_SHED_MAX = 64, /* Of a connection. Further calls are rejected at once. */
     CALL_HEADERS_MAX = 16 * 1024,
     CALL_ENTRIES_MAX = 256 /* The most messages or acknowledgements in one request. */
 };
@@ -30,7 +31,10 @@ enum call_state {
     /* The call is in a step, or waits for a broker. In this state it is not freed when its stream
      * closes. */
     CALL_RUNNING,
-    CALL_WAITING,  /* The call is paused by call_wait(). */
+    CALL_WAITING, /* The call is paused by call_wait(). */
+    /* The call waits to be rejected for lack of memory. It holds no buffers and is not charged, so
+     * that rejected calls cannot keep the budget used up. */
+    CALL_SHED,
     CALL_FINISHED, /* The call waits for the client to read the response. */
 };
 
@@ -104,7 +108,8 @@ struct call {
     struct buf out;
     size_t out_start;
     bool responding;
-    struct call_cargo *cargo; /* May be NULL. */
+    const ProtobufCMessage *paused_response; /* In the arena; see call_reply_status(). */
+    struct call_cargo *cargo;                /* May be NULL. */
     /* The outcome for the statistics, from the last error status that was written. */
     enum call_result result;
     enum grpc_status grpc_status;
@@ -156,7 +161,7 @@ void call_hold(struct call *call, size_t size);
 void call_write(struct call *call, const ProtobufCMessage *message);
 
 /* These functions finish the call: with what has been written, with one last message, or with only
- * a status. */
+ * a status. The status TOO_MANY_REQUESTS waits for up to a second, and must be in the arena. */
 void call_finish(struct call *call);
 void call_reply(struct call *call, const ProtobufCMessage *message);
 void call_reply_status(struct call *call, Pb__Status *status);

@@ -21,6 +21,7 @@ struct connection {
     struct discarded_streams discarded;
     /* All calls of the connection, including cancelled ones that are still running. */
     struct list calls;
+    size_t shed_calls;
     /* The sessions by client id. Several clients in one process may share a connection. */
     struct map sessions;
     size_t held; /* The bytes held by this connection's calls and sessions. */

@@ -64,7 +64,8 @@ static int on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, 
     if (!opens_stream(frame)) {
         return 0;
     }
-    if (!budget_allows(context, 0)) {
+    const struct connection *connection = context;
+    if (!budget_allows(connection, 0) && connection->shed_calls == CALLS_SHED_MAX) {
         nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, id, NGHTTP2_ENHANCE_YOUR_CALM);
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
