@@ -1,6 +1,7 @@
 #include "broker/core/broker.h"
 
 #include "broker/core/consume/consume_service.h"
+#include "broker/core/consume/pop_watch.h"
 
 #include "broker/core/access/access.h"
 #include "broker/core/channel/consumer_notices.h"
@@ -256,6 +257,7 @@ static void tell_services(struct broker *broker, const struct operation *operati
     catch_up_on_result(broker, operation);
     quotas_on_result(broker, operation);
     respondents_on_result(broker, operation, result);
+    pop_watch_on_result(broker, operation);
     lite_on_result(broker, operation, result);
     if (broker->applying != NULL && broker->traffic.meters != NULL) {
         meters_count_stored(broker->traffic.meters, operation, result);

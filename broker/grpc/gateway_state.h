@@ -70,6 +70,7 @@ struct gateway {
     struct list shortcuts;
     size_t shortcut_count;
     uint64_t shortcut_check_ms;
+    size_t lasting_watch_count;
     size_t session_count;
     size_t held; /* Bytes held by all calls and sessions. */
     /* The part of `held` that belongs to connections that have not authenticated. */

@@ -40,6 +40,11 @@ enum { POP_KIND_REPLAYED = '3' };
  * to a notification: the highest queue that has something. */
 #define POP_FIELD_RANK "rmqRank"
 
+/* In a notification: from feature level 6, it may wait up to POP_WATCH_MS even if it is relayed.
+ * With a pollTime of 0: the consumer that was told will not pop, so tell the next one. */
+#define POP_FIELD_WATCH "rmqWatch"
+enum { POP_WATCH_MS = 60000 };
+
 struct pop_handle {
     int64_t offset_first;
     uint64_t pop_ms;

@@ -6,6 +6,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/pop_look.h"
+#include "broker/core/consume/pop_watch.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/topic_attributes.h"
@@ -224,6 +225,7 @@ static enum status serve(struct broker *broker, struct request *request, enum po
     }
     pop.deadline_ms = wait_deadline_ms(broker, request, header->poll_ms);
     choose_rank(broker, request->command, &pop);
+    pop_watch_admit(broker, request->command, header->poll_ms, &pop);
     pops_serve(&broker->consume->pops, &pop);
     return STATUS_PENDING;
 }

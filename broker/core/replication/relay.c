@@ -8,6 +8,7 @@
 #include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/pop_handle.h"
 #include "common/remoting/response_status.h"
 
 #include <inttypes.h>
@@ -28,6 +29,7 @@ struct relayed {
     bool copy_only;
     bool mute;    /* No answer is better than a refusal. */
     bool leaving; /* A copy that no later one repeats: a client left a group. */
+    bool watch;   /* The leader may hold it for POP_WATCH_MS. */
     struct reply_to to;
     struct host host;
     struct holder *holder;
@@ -187,6 +189,8 @@ enum status relay_request(struct relay *relay, const struct request *request, en
     holder_take(holder, SHARE_RELAYED, 1);
     relayed->copy_only = copy_only;
     relayed->mute = mute;
+    relayed->watch = request->command->code == REQUEST_NOTIFICATION &&
+                     command_find(request->command, POP_FIELD_WATCH, &(struct slice){0});
     relayed->number = ++relay->taken;
     relayed->leaving = copy_only && request->command->code == REQUEST_UNREGISTER_CLIENT;
     relayed->host = request->channel->host;
@@ -585,6 +589,8 @@ static void leave_former_leader(struct relay *relay, struct relayed *relayed)
     if (relayed->to.serial.sender != 0 &&
         machine_feature_level(relay->broker->machine) >= FEATURE_LEVEL_4) {
         end(relay, relayed, STATUS_UNKNOWN_OUTCOME); // Its sender repeats it.
+    } else if (relayed->watch) {
+        end(relay, relayed, STATUS_NO_LEADER);
     } else if (request_has_trait(code, REQ_IDEMPOTENT) &&
                request_changes(code) == CHANGES_NOTHING) {
         if (!hold_again(relay, relayed, 0) && request_has_trait(code, REQ_READS)) {
@@ -610,7 +616,8 @@ void relay_tick(struct relay *relay)
         struct relayed *relayed = CONTAINER_OF(at, struct relayed, link);
         uint64_t asks_ms =
             request_has_trait(relayed->to.code, REQ_ASKS_CLIENT) ? CLIENT_CALL_TIMEOUT_MS : 0;
-        if (now - relayed->since_ms > 3 * broker->settings->hold_ms + asks_ms) {
+        uint64_t watch_ms = relayed->watch && channel_of(relay, relayed) != NULL ? POP_WATCH_MS : 0;
+        if (now - relayed->since_ms > 3 * broker->settings->hold_ms + asks_ms + watch_ms) {
             end(relay, relayed, STATUS_TIMED_OUT);
         } else if (is_orphaned(relay, relayed, now)) {
             leave_former_leader(relay, relayed);

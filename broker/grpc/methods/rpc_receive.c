@@ -3,7 +3,7 @@
  * A push consumer has a call open for each assignment, which watches that broker group. A simple
  * consumer makes one call at a time, which tries every group and then watches them all. Now and
  * then a round also tries the consumer group's retry topic, where `raftmq dlq replay` puts
- * messages.
+ * messages. While a simple consumer's watch is quiet (watch.h), its calls run no round at all.
  *
  * Pops never wait at a broker, because a waiting pop could take messages for a node that has fallen
  * silent meanwhile. The call waits with NOTIFICATION instead.
@@ -62,6 +62,7 @@ struct receiving {
     uint64_t poll_end_ms;
     /* The value of session.terminations when the call began. A change ends the call. */
     uint64_t terminations;
+    bool loaded;  /* The consumer group's settings were loaded for this call. */
     bool reached; /* At least one broker group has responded. */
     uint32_t early_rounds;
     /* The remaining members describe the current round of pops. */
@@ -78,6 +79,7 @@ struct receiving {
 static void begin_round(struct call *call);
 static void pop_next(struct call *call);
 static void rank_groups(struct call *call);
+static void wait_or_pop(struct call *call);
 
 static bool abandoned(const struct call *call)
 {
@@ -265,17 +267,29 @@ static bool is_assigned(const struct call *call, const struct topic_view *view,
                                                  view->shards[target->index].readable);
 }
 
+static void draft_notifications(struct call *call, struct draft *of_topic,
+                                struct draft *of_retry_topic)
+{
+    struct receiving *receiving = call->work;
+    receiving->from_retry_topic = true;
+    draft_source(call, REQUEST_NOTIFICATION, of_retry_topic);
+    receiving->from_retry_topic = false;
+    draft_source(call, REQUEST_NOTIFICATION, of_topic);
+}
+
 static void end_round(struct call *call, const struct topic_view *view)
 {
     struct receiving *receiving = call->work;
     uint64_t ms = wait_ms(call);
-    receiving->from_retry_topic = false;
     struct draft draft;
-    draft_source(call, REQUEST_NOTIFICATION, &draft);
+    struct draft of_retry_topic;
+    draft_notifications(call, &draft, &of_retry_topic);
     if (ms == 0) {
         reply_empty(call);
     } else if (receiving->assigned == NULL) {
-        watch_wait(call, view, &draft, ms, begin_round);
+        // A lite consumer needs its rounds, which copy its subscriptions between broker groups.
+        bool may_rest = receiving->reached && !receiving->lite;
+        watch_wait(call, view, &draft, may_rest ? &of_retry_topic : NULL, ms, wait_or_pop);
     } else if (is_assigned(call, view, receiving->assigned)) {
         draft_number(&draft, "pollTime", (int64_t)ms);
         upstream_ask_by(call, receiving->lite ? PATH_USUAL : PATH_SHORT, receiving->assigned,
@@ -363,10 +377,7 @@ static void ask_for_ranks(struct call *call, const struct topic_view *view)
     }
     struct draft draft;
     struct draft of_retry_topic;
-    receiving->from_retry_topic = true;
-    draft_source(call, REQUEST_NOTIFICATION, &of_retry_topic);
-    receiving->from_retry_topic = false;
-    draft_source(call, REQUEST_NOTIFICATION, &draft);
+    draft_notifications(call, &draft, &of_retry_topic);
     ranking_ask(call, view, &draft, &of_retry_topic, replays, &receiving->ranking, on_ranked);
 }
 
@@ -440,6 +451,7 @@ static void on_group_loaded(struct call *call)
     struct receiving *receiving = call->work;
     const Pb__ReceiveMessageRequest *request = call->request;
     struct slice filter = proto_filter_text(request->filter_expression);
+    receiving->loaded = true;
     receiving->lite = call->session->group.lite_topic.size > 0;
     receiving->fifo = call->session->group.fifo && !receiving->lite;
     if (receiving->lite && filter.size > 0 && !slice_equals_text(filter, "*")) {
@@ -450,6 +462,31 @@ static void on_group_loaded(struct call *call)
         subscribe_everywhere(call);
     }
     begin_round(call);
+}
+
+static bool is_quiet(const struct call *call)
+{
+    struct draft draft;
+    draft_source(call, REQUEST_NOTIFICATION, &draft);
+    return watch_is_quiet(call->session, &draft);
+}
+
+static void wait_or_pop(struct call *call)
+{
+    const Pb__ReceiveMessageRequest *request = call->request;
+    struct receiving *receiving = call->work;
+    if (is_quiet(call)) {
+        const struct topic_view *view =
+            topics_require(call, receiving->topic, TOPIC_WATCHED, wait_or_pop);
+        if (view != NULL) {
+            receiving->reached = true;
+            end_round(call, view);
+        }
+    } else if (receiving->loaded) {
+        begin_round(call);
+    } else {
+        consumer_group_load(call, request->group, request->message_queue->topic, on_group_loaded);
+    }
 }
 
 /* Returns how long the call may wait for messages. Some SDKs state their await duration only in
@@ -480,6 +517,7 @@ static struct receiving *receiving_new(struct call *call)
     *receiving = (struct receiving){
         .group = proto_name(request->group),
         .topic = proto_name(request->message_queue->topic),
+        .fifo = call->session->group.fifo,
         .attempt_id = (int64_t)(attempt & INT64_MAX),
         .invisible_ms =
             request->auto_renew ? LEASE_INVISIBLE_MS : proto_ms(request->invisible_duration),
@@ -517,6 +555,9 @@ void rpc_receive(struct call *call)
         CALL_FAIL(call, ILLEGAL_FILTER_EXPRESSION, "the filter is too long or of an unknown type");
     } else if (request->batch_size <= 0) {
         CALL_FAIL(call, BAD_REQUEST, "the batch size must be positive");
+    } else if (receiving->assigned == NULL && wait_ms(call) >= ROUND_MIN_MS && is_quiet(call)) {
+        // A shorter call pops anyway, since a notification may be on its way.
+        upstream_authorize(call, "Sub", request->message_queue->topic, request->group, wait_or_pop);
     } else {
         consumer_group_load(call, request->group, request->message_queue->topic, on_group_loaded);
     }

@@ -168,6 +168,17 @@ static const struct target *find_shard(const struct topic_view *view, enum shard
     return NULL;
 }
 
+static bool is_readable_everywhere(const struct topic_view *view)
+{
+    const struct catalog *catalog = &view->gateway->catalog;
+    for (size_t i = 0; i < catalog->count; i++) {
+        if (view->shards[catalog->groups[i]->index].readable == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 struct topic_view *topics_require(struct call *call, struct slice name, enum topic_need need,
                                   call_step *again)
 {
@@ -190,7 +201,8 @@ struct topic_view *topics_require_since(struct call *call, struct slice name, en
     bool exists = find_shard(view, SHARD_PRESENT) != NULL;
     bool satisfied =
         exists && view->refreshed_ms >= since_ms && (need != TOPIC_COMPLETE || complete);
-    if (!exists && fresh && need == TOPIC_ASKED) {
+    if ((!exists && fresh && need == TOPIC_ASKED) ||
+        (need == TOPIC_WATCHED && is_readable_everywhere(view))) {
         return view;
     }
     if (!exists && fresh && unknown == NULL) {

@@ -46,6 +46,9 @@ enum topic_need {
     /* Like TOPIC_CACHED, but also met if the groups were asked after the call began and none has
      * the topic. */
     TOPIC_ASKED,
+    /* Like TOPIC_CACHED, but the view is refreshed only if a further group could become readable.
+     */
+    TOPIC_WATCHED,
     TOPIC_CACHED, /* At least one broker group is known to have the topic. */
     /* TOPIC_CACHED, and the nameserver's route is recent, unless the nameserver is slow. */
     TOPIC_ROUTED,

@@ -6,8 +6,14 @@
 #include "broker/grpc/sessions/topics.h"
 
 /* Runs `step` when a broker group may have a message, or after `ms`. `notification` names the
- * topic, consumer group and filter to watch. */
+ * topic, consumer group and filter to watch. Call it when pops have found nothing, or the watch is
+ * quiet. With `of_retry_topic`, which may be NULL, the watch covers that topic too, and can be
+ * quiet. */
 void watch_wait(struct call *call, const struct topic_view *view, struct draft *notification,
-                uint64_t ms, call_step *step);
+                struct draft *of_retry_topic, uint64_t ms, call_step *step);
+
+/* Whether pops are needless: since watch_wait(), no broker group has reported a message or an
+ * error. */
+bool watch_is_quiet(const struct session *session, const struct draft *notification);
 
 #endif

@@ -1,0 +1,35 @@
+#include "broker/core/consume/pop_watch.h"
+
+#include "broker/core/consume/consume_service.h"
+#include "broker/machine/state/feature.h"
+#include "common/base/min_max.h"
+#include "common/remoting/pop_handle.h"
+
+void pop_watch_admit(struct broker *broker, const struct command *command, int64_t poll_ms,
+                     struct pop *pop)
+{
+    if (pop->purpose != POP_TO_TELL ||
+        !command_find(command, POP_FIELD_WATCH, &(struct slice){0})) {
+        return;
+    }
+    if (poll_ms <= 0) {
+        pops_on_topic_grown(&broker->consume->pops, name_slice(&pop->topic));
+    } else if (machine_feature_level(broker->machine) >= FEATURE_LEVEL_6) {
+        pop->deadline_ms =
+            clock_monotonic_ms(broker->ports->clock) + u64_min((uint64_t)poll_ms, POP_WATCH_MS);
+    }
+}
+
+void pop_watch_on_result(struct broker *broker, const struct operation *operation)
+{
+    struct pops *pops = &broker->consume->pops;
+    if (operation->type == OPERATION_OFFSET_SET) {
+        pops_on_topic_grown(pops, operation->offset_set.commit.topic);
+    }
+    for (uint32_t i = 0; operation->type == OPERATION_OFFSETS && i < operation->offsets.count;
+         i++) {
+        if (operation->offsets.commits[i].reset) {
+            pops_on_topic_grown(pops, operation->offsets.commits[i].topic);
+        }
+    }
+}
