@@ -6,7 +6,16 @@ from report import markdown, number
 from results import Cell, Run
 from tables import ABSENT, cores, marks, median, noted, p99, setting
 from windows import Load, Usage, per_message, spread
-from workloads import APACHE, DLEDGER, HEADLINE, PACED_RATE, RAFTMQ, SYSTEMS, WORKLOADS
+from workloads import (
+    APACHE,
+    APACHE_REPLICATED,
+    DLEDGER,
+    HEADLINE,
+    PACED_RATE,
+    RAFTMQ,
+    SYSTEMS,
+    WORKLOADS,
+)
 
 PACED = f"{PACED_RATE:,} a second"
 
@@ -15,7 +24,8 @@ def cells(run: Run, of_headline: bool) -> Iterator[tuple[str, str, Cell]]:
     """Titles of the workload and the system, and their cell."""
     titles = {key: title for key, (title, _) in HEADLINE.items()} if of_headline else {
         (name, system): "raftmq's default cluster" if system == RAFTMQ else SYSTEMS[system]
-        for name, workload in WORKLOADS.items() for system in (RAFTMQ, DLEDGER, APACHE)
+        for name, workload in WORKLOADS.items()
+        for system in (RAFTMQ, APACHE_REPLICATED, DLEDGER, APACHE)
         if workload.kind.stock and (name, RAFTMQ) not in HEADLINE}
     for key, title in titles.items():
         if key in run.cells:

@@ -84,7 +84,8 @@ def stock(title: str, kind: Kind, others: tuple[str, ...] = (), groups: int = 3,
 WORKLOADS = {
     "stock": stock("Transactions", Kind.STOCK_TXN, (APACHE, APACHE_REPLICATED), secured=True),
     "stock-send": stock("Plain sends", Kind.STOCK_SEND, (APACHE,), secured=True),
-    "stock-grpc": stock("gRPC transactions", Kind.STOCK_GRPC, (APACHE,), secured=True),
+    "stock-grpc": stock("gRPC transactions", Kind.STOCK_GRPC, (APACHE, APACHE_REPLICATED),
+                        secured=True),
     "stock-one": stock("Transactions", Kind.STOCK_TXN, (SINGLE,), groups=1),
     # Longer, because an index that compacts does so late and seldom.
     "batch": Workload("batches of 32 × 100 B, 8 × 16", Kind.SEND, ALL, 8, 16, size=100, batch=32,
