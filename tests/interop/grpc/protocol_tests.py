@@ -1,10 +1,12 @@
 """Single RPCs through the Python SDK's stubs. test_grpc.py runs this in the SDK's venv."""
 
+import concurrent.futures
 import contextlib
 import gzip
 import hashlib
 import hmac
 import json
+import signal
 import socket
 import ssl
 import struct
@@ -576,6 +578,84 @@ class Operation(unittest.TestCase):
         self.client.call("QueryRoute")  # On the same connection, so the poll has arrived.
         self.assertEqual(self.cluster.stop(1), 0)
         self.assertEqual([frame.status.code for frame in waiting], [pb.MESSAGE_NOT_FOUND])
+
+
+class BusyClient(unittest.TestCase):
+    """Its node follows, and the leader changes under its requests."""
+
+    GROUP, RUNTIME_INFO, BATCH = "broker-a", 28, 64
+
+    def setUp(self):
+        self.cluster = self.enterContext(SecuredGrpcCluster(3, 1, settings={
+            "leaderBalanceDelayMs": 0, "leaderWaitMs": 2500, "transactionTimeOut": 60000}))
+        self.cluster.wait_ready()
+        for topic in "T", "idle", "other":
+            self.cluster.create_topic(topic)
+        self.cluster.add_user("shop", "Pub,Sub", "Topic:T", "Topic:idle", "Group:idle")
+        self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(16))
+        self.sent = []
+
+    def client(self, node, topic):
+        client = Client(self.cluster.endpoints(node), topic, "shop")
+        self.addCleanup(client.channel.close)
+        return client
+
+    def send(self, client, number):
+        body = uuid.uuid4().bytes
+        if number % 2:
+            half = client.send(body, message_type=pb.TRANSACTION)
+            self.assertEqual(client.end(half, pb.COMMIT), pb.OK)
+        else:
+            client.send(body)
+        self.sent.append(body)
+
+    def begin_batch(self, client):
+        return self.pool.map(self.send, [client] * self.BATCH, range(self.BATCH))
+
+    def forwarded(self, node):
+        with self.cluster.connect(self.GROUP, node) as connection:
+            table = json.loads(connection.invoke(self.RUNTIME_INFO, {}).body)["table"]
+        return int(table["raftmqForwarded"])
+
+    def check(self, fault, repair):
+        leader = self.cluster.wait_leader(self.GROUP)
+        node = leader % 3 + 1
+        client, idle = self.client(node, "T"), self.client(node, "idle")
+
+        def passes_the_follower():
+            before = self.forwarded(node)
+            list(self.begin_batch(client))
+            return self.forwarded(node) == before
+
+        wait_for("a shortcut", passes_the_follower)
+        denied = client.call("SendMessage", messages=[client.message(topic={"name": "other"})])
+        self.assertEqual(denied.status.code, pb.UNAUTHORIZED)
+        self.assertEqual(idle.receive(1), [])
+        batch = self.begin_batch(client)
+        next(batch)
+        fault(leader)
+        try:
+            list(batch)
+            list(self.begin_batch(client))
+            idle.send(b"wake")
+            (woken,) = idle.receive()
+            self.assertEqual(idle.ack(handle_of(woken)), pb.OK)
+        finally:
+            repair(leader)
+        wait_for("the former leader's return", lambda: (
+            self.cluster.status(leader, self.GROUP) or {}).get("leaderId", 0)
+            == self.cluster.leader(self.GROUP))
+        list(self.begin_batch(client))
+        self.assertCountEqual([message.body for queue in self.cluster.stored("T").values()
+                               for message in queue], self.sent)
+
+    def test_nothing_is_lost_or_doubled(self):
+        def signaller(number):
+            return lambda node: self.cluster.processes[f"node-{node}"].send_signal(number)
+
+        self.check(signaller(signal.SIGSTOP), signaller(signal.SIGCONT))
+        self.check(self.cluster.kill, self.cluster.start)
+        self.check(lambda _: self.cluster.transfer(self.GROUP), lambda _: None)
 
 
 @long_only
