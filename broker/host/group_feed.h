@@ -24,6 +24,7 @@ struct group_sample {
     struct broker_counters broker;
     struct early_deletion early;
     struct latency commit_latency;
+    struct latency turns;
     uint64_t elections;
     uint64_t oldest_pending_ms; /* The age of the oldest pending transaction. */
     uint64_t contradicted;

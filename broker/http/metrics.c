@@ -37,6 +37,8 @@ static const struct family {
      "1 if the host has the broker group's floating address."},
     {"raftmq_commit_duration_seconds", OPEN, HISTOGRAM, AT(commit_latency),
      "Time from proposing a log entry to applying it."},
+    {"raftmq_loop_turn_seconds", OPEN, HISTOGRAM, AT(turns),
+     "Time of one turn of the event loop, during which new requests wait."},
     {"raftmq_fsync_duration_seconds", OPEN, HISTOGRAM, AT(view.sync_latency),
      "Time to write and sync the log."},
     {"raftmq_transactions_pending", LEADER, NUMBER, AT(machine.pending), "Undecided transactions."},

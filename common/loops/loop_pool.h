@@ -14,6 +14,7 @@
 #include <uv.h>
 
 struct disk_budget;
+struct latency;
 struct loop_pool;
 struct loop_seat;
 
@@ -32,6 +33,9 @@ struct loop_seat *loop_seat_new(struct loop_pool *pool, uv_loop_t *loop);
  * touch the loop. When the loop ends, on_end gets it back on a thread of the pool, and must not
  * block. */
 void loop_seat_run(struct loop_seat *seat, void (*on_end)(void *context), void *context);
+
+/* How long its turns took. A loaded loop that has a thread to itself takes no turns. */
+const struct latency *loop_seat_turns(const struct loop_seat *seat);
 
 /* The loop must be outside the pool, with no work or mail pending. The memory is freed when the
  * loop next runs. */

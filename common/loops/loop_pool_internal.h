@@ -4,6 +4,7 @@
 #define COMMON_LOOPS_LOOP_POOL_INTERNAL_H
 
 #include "common/base/heap.h"
+#include "common/base/latency.h"
 #include "common/loops/loop_pool.h"
 #include "common/loops/poller.h"
 #include "common/loops/work_pool.h"
@@ -46,6 +47,7 @@ struct loop_seat {
     uv_async_t bell; /* Wakes the loop for mail in the states SEAT_OUTSIDE and SEAT_ATTENDED. */
     size_t works;
     bool in_turn;
+    struct latency turns;
     struct work_job *sync; /* A synced write that the turn's own thread does when the turn ends. */
     bool awaits_sync;      /* That write is a WORK_AWAITED_SYNC. */
     uint64_t last_sync_ns; /* How long the latest small synced write took. */

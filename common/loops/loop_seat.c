@@ -160,6 +160,7 @@ struct turn seat_turn(struct loop_seat *seat, bool has_mail, uint64_t began_ns)
                   : timeout_ms == 0 ? 0
                                     : uv_now(seat->loop) + (uint64_t)timeout_ms;
     turn.end_ns = uv_hrtime();
+    latency_add(&seat->turns, u64_max(turn.end_ns, began_ns) - began_ns);
     if (seat->awaits_sync) {
         turn.deaf = timeout_ms != 0;
         turn.due_ms = u64_min(turn.due_ms, uv_now(seat->loop) + LOOP_DEAF_MS);
@@ -172,6 +173,11 @@ struct turn seat_turn(struct loop_seat *seat, bool has_mail, uint64_t began_ns)
     seat->awaits_sync = false;
     seat->sync_ns = 0;
     return turn;
+}
+
+const struct latency *loop_seat_turns(const struct loop_seat *seat)
+{
+    return &seat->turns;
 }
 
 bool seat_is_loaded(const struct loop_seat *seat)
