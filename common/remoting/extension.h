@@ -84,9 +84,10 @@ enum { WITHDRAW_GRACE_MAX_S = 86400 };
 /* On UPDATE_CONSUMER_OFFSET: the offset is a progress report and never lowers the stored one. */
 #define FIELD_PROGRESS "rmqProgress"
 /* In a one-way UPDATE_CONSUMER_OFFSET that a follower sends for a consumer, from feature level 6
- * on. The offset is from a pull, or from a one-way commit, or only shows who reads the queue. */
+ * on. The offset can only raise the stored one, or may also lower it, or is to be ignored. Each
+ * tells the leader who reads the queue. */
 #define FIELD_PASSED_ON "rmqPassedOn"
-#define PASSED_ON_PROGRESS "pull"
+#define PASSED_ON_PROGRESS "progress"
 #define PASSED_ON_COMMIT "commit"
 #define PASSED_ON_OWNER "owner"
 /* On a broadcasting consumer's pull: a number that tells its file from others on its host. */
