@@ -555,12 +555,26 @@ static bool has_master(const struct broker *broker)
     return false;
 }
 
+/* A nameserver that is cut off would lose a cluster's groups one by one, as they last registered,
+ * and give out routes with only some. So once one lease ends, those that are about to end go too.
+ */
+static bool has_lapsed(const struct address *address, uint64_t now_ms, bool with_another)
+{
+    bool early = with_another && address->broker->cluster_groups > 0;
+    return address->expires_ms <= now_ms + (early ? address->lease_ms / 3 : 0);
+}
+
 void route_table_expire(struct route_table *table, uint64_t now_ms)
 {
+    bool any = false;
+    MAP_FOREACH(node, &table->addresses)
+    {
+        any |= has_lapsed(CONTAINER_OF(node, struct address, node), now_ms, false);
+    }
     MAP_FOREACH(node, &table->addresses)
     {
         struct address *address = CONTAINER_OF(node, struct address, node);
-        if (address->expires_ms > now_ms) {
+        if (!has_lapsed(address, now_ms, any)) {
             continue;
         }
         const struct address *lapsed = address->broker->lapsed;
