@@ -238,7 +238,7 @@ static void pop(struct call *call, struct target *target)
 static void reply_empty(struct call *call)
 {
     const struct receiving *receiving = call->work;
-    if (receiving->reached) {
+    if (receiving->reached || (!call_cancelled(call) && call->connection->leaving)) {
         CALL_FAIL(call, MESSAGE_NOT_FOUND, "no new message");
     } else {
         CALL_FAIL(call, HA_NOT_AVAILABLE, "no broker group of this request is available");
