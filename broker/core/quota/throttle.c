@@ -6,7 +6,12 @@
 
 #include <stdlib.h>
 
-enum { TURN_BYTES_MAX = 1024 * 1024 };
+enum {
+    TURN_BYTES_MAX = 1024 * 1024,
+    /* Requests are released this often. One by one, each would make a log entry of its own, for
+     * whose syncs the neighbours wait too. */
+    GRAIN_MS = 25,
+};
 
 struct lane_key {
     uint64_t channel_id;
@@ -146,6 +151,7 @@ void throttle_turn(struct broker *broker, struct throttle *throttle)
         return;
     }
     uint64_t until = broker_leads(broker) ? clock_monotonic_ms(broker->ports->clock) : UINT64_MAX;
+    until -= until % GRAIN_MS;
     for (size_t bytes = 0; first != NULL && first->due <= until;
          first = heap_first(&throttle->due)) {
         struct held *held = CONTAINER_OF(first, struct held, timer);

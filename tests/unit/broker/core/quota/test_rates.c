@@ -66,6 +66,24 @@ static void a_producer_is_delayed_first_and_rejected_late(void **state)
     assert_int_equal(stored_at_once(connect_as(leader, "bob"), "T", 100), 100);
 }
 
+/* Each entry costs syncs, for which the flood's neighbours wait too. */
+static void held_sends_share_their_entries(void **state)
+{
+    (void)state;
+    struct harness_pipe *ann = connect_as(leader, "ann");
+    struct outcomes outcomes = {0};
+    set_quota("user", "ann", "messagesIn=1000");
+    send_many(ann, "T", 1500, 1);
+    collect(ann, &outcomes);
+    size_t entries = harness->entry_count;
+    for (int ms = 0; ms < 550; ms++) {
+        harness->now_ms++;
+        collect(ann, &outcomes);
+    }
+    assert_int_equal(outcomes.stored, 1500);
+    assert_in_range(harness->entry_count - entries, 1, 60);
+}
+
 /* Half of the flood goes through the follower. */
 static void followers_do_not_multiply_a_rate(void **state)
 {
@@ -362,6 +380,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SECURED_TEST(a_producer_is_delayed_first_and_rejected_late),
+        SECURED_TEST(held_sends_share_their_entries),
         SECURED_TEST(followers_do_not_multiply_a_rate),
         SECURED_TEST(a_batch_counts_with_all_its_messages),
         SECURED_TEST(a_thread_with_batches_above_the_rate_only_slows_down),
