@@ -18,6 +18,7 @@
 #include "broker/core/replication/balancer.h"
 #include "broker/core/replication/log_clock.h"
 #include "broker/core/replication/members.h"
+#include "broker/core/replication/progress.h"
 #include "broker/core/replication/proposer.h"
 #include "broker/core/replication/spare.h"
 #include "broker/core/replication/timekeeper.h"
@@ -168,6 +169,7 @@ struct broker {
     struct consumer_notices consumer_notices;
     struct client_calls client_calls;
     struct proposer proposer;
+    struct progress progress;
     struct relay *relay;
     uint64_t leader_connection; /* Number of the newest one. */
     struct spare spare;

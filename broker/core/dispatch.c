@@ -107,6 +107,9 @@ static bool speaks_unknown(const struct channel *channel, const struct command *
 /* What a heartbeat says the next one repeats; that a group was left is said once. */
 static void copy_to_leader(struct broker *broker, const struct request *request)
 {
+    if (request->command->code == REQUEST_UNREGISTER_CLIENT) {
+        proposer_turn(&broker->proposer); // Its last offsets go first; see progress_on_leaving().
+    }
     bool copied = broker->state.leader_id != 0 &&
                   relay_request(broker->relay, request, RELAY_COPY) == STATUS_PENDING;
     if (!copied && request->command->code == REQUEST_UNREGISTER_CLIENT &&

@@ -83,13 +83,9 @@ enum { WITHDRAW_GRACE_MAX_S = 86400 };
 
 /* On UPDATE_CONSUMER_OFFSET: the offset is a progress report and never lowers the stored one. */
 #define FIELD_PROGRESS "rmqProgress"
-/* In a one-way UPDATE_CONSUMER_OFFSET that a follower sends for a consumer, from feature level 6
- * on. The offset can only raise the stored one, or may also lower it, or is to be ignored. Each
- * tells the leader who reads the queue. */
-#define FIELD_PASSED_ON "rmqPassedOn"
-#define PASSED_ON_PROGRESS "progress"
-#define PASSED_ON_COMMIT "commit"
-#define PASSED_ON_OWNER "owner"
+/* On a relayed QUERY_CONSUMER_OFFSET, from feature level 6: it asks nothing, and says that the
+ * client consumes this queue at a follower. */
+#define FIELD_OWNS_QUEUE "rmqOwns"
 /* On a broadcasting consumer's pull: a number that tells its file from others on its host. */
 #define FIELD_OFFSETS_FILE "rmqOffsetsFile"
 /* In a rejection of REQUEST_RAFTMQ_STATUS: why the replica is not open. */

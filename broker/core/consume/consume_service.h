@@ -8,7 +8,6 @@
 #include "broker/core/consume/lock_leases.h"
 #include "broker/core/consume/pop_sweeper.h"
 #include "broker/core/consume/pops.h"
-#include "broker/core/consume/progress.h"
 #include "broker/core/consume/pulls.h"
 #include "broker/core/consume/subscription_inquiry.h"
 #include "broker/core/service.h"
@@ -17,7 +16,6 @@ struct consume_state {
     struct pulls pulls;
     struct pops pops;
     struct lock_leases leases;
-    struct progress progress;
     struct subscription_inquiries inquiries;
     enum pop_sweep pop_sweep;
     uint64_t readers_look_ms; /* Monotonic time of the next check by untracked_readers_tick(). */

@@ -1,10 +1,9 @@
 #include "broker/core/consume/offset_commit.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/consume/progress.h"
+#include "broker/core/positions/positions.h"
 #include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/state/feature.h"
-#include "common/remoting/extension.h"
 
 enum { LIFETIME_MS = 3000 }; /* Of an OFFSET_SET. */
 
@@ -45,16 +44,20 @@ enum status offset_commit_propose(struct broker *broker, const struct offset_com
                                                                  : propose(broker, commit, waiter);
 }
 
-void offset_commit_carry(struct broker *broker, struct channel *channel,
-                         const struct offset_commit *commit)
+static bool take_softly(struct broker *broker, const struct offset_commit *commit)
+{
+    return !position_watch_is_new(broker, commit->topic) && progress_take(broker, commit);
+}
+
+void offset_commit_carry(struct broker *broker, const struct offset_commit *commit)
 {
     const struct queue *queue =
         machine_queue_find(broker->machine, commit->topic, commit->queue_id);
-    bool taken = progress_keep(broker, commit) ||
-                 (!is_settled(broker->machine, commit) &&
-                  (progress_pass_on(broker, channel, commit, PASSED_ON_PROGRESS) ||
-                   propose(broker, commit, &(struct waiter){.rides = true}) == STATUS_PENDING));
-    if (taken && queue != NULL) {
+    enum status status =
+        take_softly(broker, commit)
+            ? STATUS_PENDING
+            : offset_commit_propose(broker, commit, &(struct waiter){.rides = true});
+    if (status == STATUS_PENDING && queue != NULL) {
         struct queue_progress *last = traffic_progress(&broker->traffic, commit->group, queue);
         last->carried = commit->offset > last->carried ? commit->offset : last->carried;
     }
@@ -67,44 +70,35 @@ static bool in_touch(const struct broker *broker)
                                 : ports->members.hears_leader(ports->members.context);
 }
 
-/* Judged on arrival: a commit that is progress now must not rewind if it reaches the log late. */
-static bool is_rewind(const struct broker *broker, const struct offset_commit *commit,
-                      const struct queue_progress *last)
-{
-    int64_t known = -1;
-    machine_offset_find(broker->machine, commit->group, commit->topic, commit->queue_id, &known);
-    return commit->offset < known || commit->offset < last->committed ||
-           commit->offset < last->carried;
-}
-
-/* Of a periodic commit. Any other one counts even if the state has its offset, because a lower
- * offset may be on its way there. */
-static bool is_repeat(const struct offset_commit *commit, const struct queue_progress *last)
-{
-    return commit->offset == last->committed || commit->offset == last->carried ||
-           last->committed == 0;
-}
-
 enum status offset_set_propose(struct broker *broker, const struct offset_commit *commit,
-                               bool periodic, const struct waiter *waiter)
+                               struct commit_source source, const struct waiter *waiter)
 {
     if (machine_feature_level(broker->machine) < FEATURE_LEVEL_2 ||
-        (periodic && machine_offset_held(broker->machine, commit->group, commit->topic,
-                                         commit->queue_id, &(int64_t){0}))) {
+        (source.periodic && machine_offset_held(broker->machine, commit->group, commit->topic,
+                                                commit->queue_id, &(int64_t){0}))) {
         return offset_commit_propose(broker, commit, waiter);
     }
     const struct queue *queue =
         machine_queue_find(broker->machine, commit->topic, commit->queue_id);
     struct queue_progress *last = traffic_progress(&broker->traffic, commit->group, queue);
-    bool goes_back = is_rewind(broker, commit, last);
-    bool repeats = periodic ? is_repeat(commit, last)
-                            : commit->offset == last->committed && broker_leads(broker);
-    // A follower may not have applied a higher commit yet, so it lets apply compare the two. A
-    // periodic commit comes again, and would then be logged each time.
-    bool may_go_back = goes_back || (!periodic && !broker_leads(broker) && in_touch(broker));
+    int64_t known = -1;
+    machine_offset_find(broker->machine, commit->group, commit->topic, commit->queue_id, &known);
+    // Judged on arrival: a commit that is progress now must not rewind if it reaches the log late.
+    bool goes_back = commit->offset < known || commit->offset < last->committed ||
+                     commit->offset < last->carried;
+    // A follower does not know the highest offset, so it lets apply compare the two. It need not
+    // if it has seen the consumer's progress, or if no response would claim a rewind.
+    bool routine =
+        source.familiar ? source.periodic || source.oneway : source.periodic && source.oneway;
+    bool may_go_back = goes_back || (!routine && !broker_leads(broker) && in_touch(broker));
+    // Anything else is logged, because a lower offset may be on its way to our state.
+    bool repeats = routine || source.periodic
+                       ? commit->offset == last->committed || commit->offset == last->carried ||
+                             last->committed == 0
+                       : commit->offset == last->committed && broker_leads(broker);
     if (!may_go_back) {
         last->committed = commit->offset;
-        if (waiter->done == NULL && progress_keep(broker, commit)) {
+        if (source.oneway && take_softly(broker, commit)) {
             return STATUS_OK;
         }
         return repeats ? offset_commit_propose(broker, commit, waiter)
@@ -127,26 +121,6 @@ enum status offset_set_propose(struct broker *broker, const struct offset_commit
     last->committed = commit->offset;
     last->carried = goes_back ? 0 : last->carried;
     return STATUS_PENDING;
-}
-
-enum status offset_set_oneway(struct broker *broker, struct channel *channel,
-                              const struct offset_commit *commit, bool periodic)
-{
-    if (!broker_leads(broker) && in_touch(broker)) {
-        struct queue_progress *last =
-            traffic_progress(&broker->traffic, commit->group,
-                             machine_queue_find(broker->machine, commit->topic, commit->queue_id));
-        bool goes_back = is_rewind(broker, commit, last);
-        bool only_raises = periodic && !goes_back &&
-                           (is_repeat(commit, last) || !is_settled(broker->machine, commit));
-        if (progress_pass_on(broker, channel, commit,
-                             only_raises ? PASSED_ON_PROGRESS : PASSED_ON_COMMIT)) {
-            last->committed = commit->offset;
-            last->carried = goes_back ? 0 : last->carried;
-            return STATUS_OK;
-        }
-    }
-    return offset_set_propose(broker, commit, periodic, &(struct waiter){0});
 }
 
 enum status offset_take_over(struct broker *broker, const struct offset_commit *commit,

@@ -13,18 +13,20 @@ WARN_UNUSED enum status offset_commit_propose(struct broker *broker,
                                               const struct waiter *waiter);
 
 /* The same for the offset in a pull. If it is not taken, the next pull repeats it. */
-void offset_commit_carry(struct broker *broker, struct channel *channel,
-                         const struct offset_commit *commit);
+void offset_commit_carry(struct broker *broker, const struct offset_commit *commit);
 
-/* The same for a consumer's one-way commit; see offset_set_propose(). */
-enum status offset_set_oneway(struct broker *broker, struct channel *channel,
-                              const struct offset_commit *commit, bool periodic);
+struct commit_source {
+    bool periodic; /* The client repeats the commit by a timer. */
+    bool oneway;   /* It is a consumer's, and gets no response. */
+    bool familiar; /* Its connection was the last to consume the queue at this replica. */
+};
 
 /* The same for a client's explicit commit, which may also lower the offset (decision 0031).
- * `periodic`: the client repeats it by a timer. The queue must exist. Further errors:
+ * The queue must exist. Further errors:
  * STATUS_NO_LEADER  it would, but this replica is out of touch with its group. */
 WARN_UNUSED enum status offset_set_propose(struct broker *broker,
-                                           const struct offset_commit *commit, bool periodic,
+                                           const struct offset_commit *commit,
+                                           struct commit_source source,
                                            const struct waiter *waiter);
 
 /* The commit of a consumer that has pulled past `popped`, the first message of the queue that its

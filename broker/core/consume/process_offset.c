@@ -6,10 +6,10 @@
 #include "broker/core/config/settings_addresses.h"
 #include "broker/core/consume/offset_commit.h"
 #include "broker/core/consume/processors.h"
-#include "broker/core/consume/progress.h"
 #include "broker/core/consume/queue_start.h"
 #include "broker/core/positions/reverts.h"
 #include "broker/core/read/read_index.h"
+#include "broker/core/replication/relay.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/consumers/readers.h"
@@ -86,6 +86,15 @@ enum status process_query_offset(struct broker *broker, struct request *request)
     struct place_header place;
     int64_t offset = 0;
     enum status status = place_decode(request, true, &place);
+    if (status == STATUS_OK &&
+        command_find(request->command, FIELD_OWNS_QUEUE, &(struct slice){0})) {
+        if (channel_consumes_in(request->channel, place.group) != NULL) {
+            queue_owner_note(&broker->traffic, place.group,
+                             machine_queue_find(broker->machine, place.topic, place.queue_id),
+                             request->channel->id);
+        }
+        return STATUS_OK;
+    }
     if (status != STATUS_OK) {
         return status;
     }
@@ -123,73 +132,45 @@ static bool is_from_push_consumer(const struct request *request, struct slice gr
     return joined != NULL && joined->consume_type != CONSUME_ACTIVELY;
 }
 
-/* A stuck consumer reports, but does not pull. Returns whether the sender is a consumer. */
-static bool note_owner(struct broker *broker, struct channel *channel,
-                       const struct offset_commit *commit)
+/* Behind a shared address, a consumer can stay at a follower for good. The leader, which shows each
+ * queue's owner, would then report that nobody reads the queue. */
+static void report_owner(struct broker *broker, const struct request *request,
+                         const struct place_header *place)
 {
-    if (channel_consumes_in(channel, commit->group) == NULL) {
-        return false;
+    struct command note;
+    struct slice queue;
+    if (broker_leads(broker) || request->channel->via != NULL || broker->state.leader_id == 0 ||
+        !clients_change_nodes(broker->settings, broker->group) || relay_congested(broker->relay) ||
+        machine_feature_level(broker->machine) < FEATURE_LEVEL_6 ||
+        !command_find(request->command, "queueId", &queue)) {
+        return;
     }
-    channel->consumed_ms = clock_monotonic_ms(broker->ports->clock);
-    queue_owner_note(&broker->traffic, commit->group,
-                     machine_queue_find(broker->machine, commit->topic, commit->queue_id),
-                     channel->id);
-    return true;
+    command_init_request(&note, REQUEST_QUERY_CONSUMER_OFFSET, 0);
+    note.flag = COMMAND_FLAG_ONEWAY;
+    command_add(&note, "consumerGroup", place->group);
+    command_add(&note, "topic", place->topic);
+    command_add(&note, "queueId", queue);
+    command_add(&note, FIELD_OWNS_QUEUE, slice_text("true"));
+    const struct request copy = {
+        .command = &note, .channel = request->channel, .to = {.channel_id = request->channel->id}};
+    (void)relay_request(broker->relay, &copy, RELAY_COPY); // The next commit repeats it.
 }
 
-/* From progress_pass_on(). The follower has judged the position. */
-static enum status take_passed_on(struct broker *broker, struct request *request,
-                                  const struct offset_commit *commit, struct slice kind)
+/* A stuck consumer reports, but does not pull. */
+static struct commit_source note_source(struct broker *broker, struct request *request,
+                                        const struct place_header *place, bool periodic)
 {
-    note_owner(broker, request->channel, commit);
-    if (slice_equals_text(kind, PASSED_ON_PROGRESS)) {
-        offset_commit_carry(broker, request->channel, commit);
+    struct commit_source source = {.periodic = periodic};
+    const struct queue *queue = machine_queue_find(broker->machine, place->topic, place->queue_id);
+    if (channel_consumes_in(request->channel, place->group) != NULL) {
+        source.oneway = request->to.oneway;
+        source.familiar =
+            queue_owner(&broker->traffic, place->group, queue) == request->channel->id;
+        request->channel->consumed_ms = clock_monotonic_ms(broker->ports->clock);
+        queue_owner_note(&broker->traffic, place->group, queue, request->channel->id);
+        report_owner(broker, request, place);
     }
-    return slice_equals_text(kind, PASSED_ON_COMMIT)
-               ? offset_set_oneway(broker, request->channel, commit,
-                                   is_from_push_consumer(request, commit->group))
-               : STATUS_OK;
-}
-
-static enum status take_commit(struct broker *broker, struct request *request,
-                               const struct offset_commit *commit)
-{
-    const struct position at = position_in_queue(broker, request->channel, commit->group,
-                                                 commit->topic, commit->queue_id, commit->offset);
-    int64_t popped =
-        machine_popped_first(broker->machine, commit->group, commit->topic, commit->queue_id);
-    if (machine_index_status(broker->machine) != STATUS_OK) {
-        return machine_index_status(broker->machine);
-    }
-    bool only_raises = command_find(request->command, FIELD_PROGRESS, &(struct slice){0});
-    bool periodic = only_raises || is_from_push_consumer(request, commit->group);
-    if ((position_commit_is_consumers(request, commit->group) || only_raises) &&
-        (position_commit_is_stale(broker, &at) || revert_holds_back(broker, request, &at))) {
-        return position_commit_ignore(broker, request, commit->group);
-    }
-    bool of_consumer = note_owner(broker, request->channel, commit);
-    if (of_consumer && request->to.oneway && !only_raises && commit->offset < popped) {
-        return offset_set_oneway(broker, request->channel, commit, periodic);
-    }
-    // Behind a shared address, a consumer can stay at a follower for good. The leader would then
-    // report that nobody reads the queue.
-    if (of_consumer && clients_change_nodes(broker->settings, broker->group)) {
-        (void)progress_pass_on(broker, request->channel, commit, PASSED_ON_OWNER);
-    }
-    const struct waiter waiter = {.done = reply_with_status, .to = request->to};
-    // A push consumer gets only the unacknowledged ones among the popped messages (pull_look.c).
-    // So its commit there is below the stored offset, and yet no rewind.
-    int64_t stored = 0;
-    bool is_among_popped = commit->offset >= popped && periodic &&
-                           machine_offset_find(broker->machine, commit->group, commit->topic,
-                                               commit->queue_id, &stored) &&
-                           commit->offset < stored;
-    if (commit->offset > popped && !is_among_popped &&
-        machine_feature_level(broker->machine) >= FEATURE_LEVEL_2) {
-        return offset_take_over(broker, commit, popped, &waiter);
-    }
-    return only_raises || is_among_popped ? offset_commit_propose(broker, commit, &waiter)
-                                          : offset_set_propose(broker, commit, periodic, &waiter);
+    return source;
 }
 
 enum status process_update_offset(struct broker *broker, struct request *request)
@@ -215,14 +196,37 @@ enum status process_update_offset(struct broker *broker, struct request *request
         return request_fail(request, STATUS_TOPIC_UNKNOWN, "topic %.*s has no queue %d here",
                             SLICE_ARGS(place.topic), place.queue_id);
     }
+    const struct position at = position_in_queue(broker, request->channel, place.group, place.topic,
+                                                 place.queue_id, commit.offset);
+    int64_t popped =
+        machine_popped_first(broker->machine, place.group, place.topic, place.queue_id);
+    if (machine_index_status(broker->machine) != STATUS_OK) {
+        return machine_index_status(broker->machine);
+    }
+    bool only_raises = command_find(request->command, FIELD_PROGRESS, &(struct slice){0});
+    bool periodic = only_raises || is_from_push_consumer(request, place.group);
+    if ((position_commit_is_consumers(request, place.group) || only_raises) &&
+        (position_commit_is_stale(broker, &at) || revert_holds_back(broker, request, &at))) {
+        return position_commit_ignore(broker, request, place.group);
+    }
+    const struct commit_source source = note_source(broker, request, &place, periodic);
     commit.group = place.group;
     commit.topic = place.topic;
     commit.queue_id = place.queue_id;
-    struct slice kind;
-    return request->channel->via != NULL && request->to.oneway &&
-                   command_find(request->command, FIELD_PASSED_ON, &kind)
-               ? take_passed_on(broker, request, &commit, kind)
-               : take_commit(broker, request, &commit);
+    const struct waiter waiter = {.done = reply_with_status, .to = request->to};
+    // A push consumer gets only the unacknowledged ones among the popped messages (pull_look.c).
+    // So its commit there is below the stored offset, and yet no rewind.
+    int64_t stored = 0;
+    bool is_among_popped =
+        commit.offset >= popped && periodic &&
+        machine_offset_find(broker->machine, place.group, place.topic, place.queue_id, &stored) &&
+        commit.offset < stored;
+    if (commit.offset > popped && !is_among_popped &&
+        machine_feature_level(broker->machine) >= FEATURE_LEVEL_2) {
+        return offset_take_over(broker, &commit, popped, &waiter);
+    }
+    return only_raises || is_among_popped ? offset_commit_propose(broker, &commit, &waiter)
+                                          : offset_set_propose(broker, &commit, source, &waiter);
 }
 
 enum status process_search_offset(struct broker *broker, struct request *request)

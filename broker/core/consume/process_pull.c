@@ -98,8 +98,7 @@ static bool begins_queue(const struct broker *broker, const struct pull_header *
 }
 
 /* What the pull says of how far its group is; the next one, or the periodic commit, repeats it. */
-static void commit_offset(struct broker *broker, struct channel *channel,
-                          const struct pull_header *header)
+static void commit_offset(struct broker *broker, const struct pull_header *header)
 {
     bool commits = (header->sys_flag & PULL_COMMIT_OFFSET) != 0 && header->commit_offset >= 0;
     const struct offset_commit commit = {
@@ -111,7 +110,7 @@ static void commit_offset(struct broker *broker, struct channel *channel,
     if (!commits && !begins_queue(broker, header)) {
         return;
     }
-    offset_commit_carry(broker, channel, &commit);
+    offset_commit_carry(broker, &commit);
 }
 
 static enum status judge(struct broker *broker, struct request *request,
@@ -203,7 +202,7 @@ enum status process_pull(struct broker *broker, struct request *request)
     }
     // The commit is never delayed. Repeated later, it would undo a newer one.
     if (status == STATUS_OK && !request->was_held && pull.verdict <= POSITION_TRUSTED) {
-        commit_offset(broker, request->channel, &header);
+        commit_offset(broker, &header);
     }
     if (status == STATUS_OK) {
         status = quota_admit_fetch(broker, request, header.group, header.topic);

@@ -19,6 +19,7 @@ enum {
      * member that has not found this broker yet may still hold the queue at an old offset. Clients
      * refresh their routes every 30 s. */
     SETTLE_MS = LIMITS_PICK(120000, 3000),
+    NEW_WATCH_MS = 5 * SETTLE_MS,
     JOIN_AGAIN_MS = 5000,
     JOIN_SIZE_ABOUT = 64,
     PULL_LITE = 16,
@@ -174,6 +175,14 @@ uint64_t position_watch_id(const struct broker *broker, struct slice topic)
     return watch_of(broker,
                     &(struct position){.group = slice_text(""), .topic = topic, .stored = -1})
         .id;
+}
+
+bool position_watch_is_new(const struct broker *broker, struct slice topic)
+{
+    const struct fork_watch watch =
+        watch_of(broker, &(struct position){.group = slice_text(""), .topic = topic, .stored = -1});
+    return (watch.id & LOCAL_WATCH) != 0 ||
+           (watch.id != 0 && broker_now_ms(broker) + FORK_WATCH_MS < watch.until_ms + NEW_WATCH_MS);
 }
 
 /* --- Evidence ------------------------------------------------------------------------------- */

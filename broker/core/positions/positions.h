@@ -97,6 +97,9 @@ enum status position_commit_ignore(struct broker *broker, struct request *reques
 /* Returns the id of the topic's latest reuse of offsets, while consumers are checked for it, or
  * else 0. A waiting pull is judged again if the id changes. */
 uint64_t position_watch_id(const struct broker *broker, struct slice topic);
+/* Whether that check has only just begun, so that every replica judges running consumers by their
+ * stored offsets. */
+bool position_watch_is_new(const struct broker *broker, struct slice topic);
 
 /* Records that the broker told the connection this offset: an end of the queue, the result of a
  * search by time, or a consumer group's stored offset. `code` is the request's code. */

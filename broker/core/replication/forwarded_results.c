@@ -1,7 +1,6 @@
 #include "broker/core/replication/forwarded_results.h"
 
 #include "broker/core/broker.h"
-#include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/decimal.h"
 #include "common/remoting/extension.h"
@@ -109,22 +108,21 @@ enum status proposer_process_forwarded(struct broker *broker, struct request *re
     struct entry_reader reader;
     struct operation operation;
     struct operation_result refused = {.status = STATUS_MALFORMED};
+    bool logs = false;
     status = entry_reader_init(&reader, payload);
     ASSERT(status == STATUS_OK);
     for (uint32_t i = 0; i < count; i++) {
         status = entry_reader_next(&reader, &operation);
         ASSERT(status == STATUS_OK);
-        if (operation.type != OPERATION_SERIAL || refused.status == STATUS_OK) {
+        if (operation.type != OPERATION_SERIAL || logs) {
             refused.status = judge_forwarded(broker, operation.type, accepts);
-        } // A serial is refused with its operation.
-        if (refused.status != STATUS_OK) {
+            logs = refused.status == STATUS_OK && !progress_absorbs(broker, &operation);
+        } // A serial is left out with its operation.
+        if (!logs) {
             operation_result_encode(operation.type, &refused,
                                     batch->results + (size_t)i * OPERATION_RESULT_SIZE);
             batch->left--;
             continue;
-        }
-        if (operation.type == OPERATION_OFFSET_SET) {
-            soft_offset_lower(broker->machine, &operation.offset_set.commit);
         }
         size_t begin = entry_operation_begin(entry, operation.type);
         entry_operation_set_version(entry, begin, operation.version);

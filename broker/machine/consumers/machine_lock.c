@@ -3,6 +3,7 @@
  * A lease that ran out is anybody's, but is kept for a while: after a time without a leader, in
  * which its holder could not renew it, the new one extends it first (LOCK_EXTEND). */
 #include "broker/machine/consumers/lock_renewals.h"
+#include "broker/machine/machine_bounds.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/attributes/lite_names.h"
@@ -10,7 +11,6 @@
 #include <stdlib.h>
 
 enum {
-    LOCKS_MAX = 262144,
     LOCK_ROW_OVERHEAD = 128,
     KEPT_MS = 10 * 60 * 1000,
     /* In one entry: a long pause must not cost a long stall. */

@@ -181,11 +181,12 @@ static void an_acknowledged_commit_of_a_soft_offset_is_logged(void **state)
 static void a_consumer_that_has_left_has_its_progress_logged(void **state)
 {
     (void)state;
+    commit(consumer, COMMAND_FLAG_ONEWAY, "6");
     harness_send(consumer, REQUEST_UNREGISTER_CLIENT, 1, 0, NO_BODY, "clientID", "c",
                  "consumerGroup", "G", NULL);
     expect_silence(consumer);
     assert_int_equal(response(consumer).code, 0);
-    assert_int_equal(logged(), 5);
+    assert_int_equal(logged(), 6);
 }
 
 static void assert_stays_at(int64_t offset)
@@ -215,6 +216,43 @@ static void a_one_way_rewind_stays(void **state)
     (void)state;
     commit(consumer, COMMAND_FLAG_ONEWAY, "3");
     assert_stays_at(3);
+}
+
+static void a_rewind_at_a_follower_that_has_not_seen_the_progress_stays(void **state)
+{
+    (void)state;
+    harness_link(&harness->replicas[2]);
+    harness_disconnect(consumer);
+    consumer = harness_connect(&harness->replicas[2], 5002);
+    join("G", "CONSUME_PASSIVELY");
+    commit(consumer, 0, "3");
+    assert_int_equal(response(consumer).code, 0);
+    assert_stays_at(3);
+}
+
+static void a_follower_repeats_progress_that_the_leader_has_not_taken(void **state)
+{
+    (void)state;
+    commit(consumer, COMMAND_FLAG_ONEWAY, "7");
+    harness_turn(harness);
+    home->to_leader->read = home->to_leader->written.size;
+    broker_on_leader_lost(&home->broker, home->broker.leader_connection, STATUS_CONNECTION_LOST);
+    assert_int_equal(shown(), 7);
+}
+
+static void progress_is_soft_again_minutes_after_a_topic_is_made_anew(void **state)
+{
+    (void)state;
+    harness_send(tool, REQUEST_DELETE_TOPIC_IN_BROKER, 1, 0, NO_BODY, "topic", "T", NULL);
+    assert_int_equal(response(tool).code, 0);
+    produce(10);
+    pull("G", 0);
+    pull("G", 1);
+    assert_int_equal(logged(), 1);
+    harness_advance(harness, UINT64_C(11) * 60000);
+    pull("G", 2);
+    assert_int_equal(shown(), 2);
+    assert_int_equal(logged(), 1);
 }
 
 static void a_reset_to_the_logged_offset_stays(void **state)
@@ -272,6 +310,10 @@ int main(void)
         AT_BOTH(a_consumer_that_has_left_has_its_progress_logged),
         AT_BOTH(a_rewind_stays_if_the_period_ends_before_it_commits),
         AT_BOTH(a_one_way_rewind_stays),
+        AT_BOTH(a_rewind_at_a_follower_that_has_not_seen_the_progress_stays),
+        cmocka_unit_test_setup_teardown(a_follower_repeats_progress_that_the_leader_has_not_taken,
+                                        at_follower, tear_down),
+        AT_BOTH(progress_is_soft_again_minutes_after_a_topic_is_made_anew),
         AT_BOTH(a_reset_to_the_logged_offset_stays),
         AT_BOTH(a_group_that_is_made_anew_inherits_nothing),
         AT_BOTH(a_pop_goes_on_at_the_soft_offset),

@@ -1,8 +1,8 @@
 /* Gathers the offsets that nobody waits for: those in pulls, and consumers' one-way commits
- * (decision 0127). Followers pass them to the leader, which keeps them as soft offsets and logs
+ * (decision 0127). Followers forward them to the leader, which keeps them as soft offsets and logs
  * them together. Loop thread only. */
-#ifndef BROKER_CORE_CONSUME_PROGRESS_H
-#define BROKER_CORE_CONSUME_PROGRESS_H
+#ifndef BROKER_CORE_REPLICATION_PROGRESS_H
+#define BROKER_CORE_REPLICATION_PROGRESS_H
 
 #include "broker/core/channel/request.h"
 #include "broker/machine/operation.h"
@@ -16,13 +16,13 @@ struct progress {
     uint64_t hard_until_ms; /* See progress_harden(). */
 };
 
-/* Keeps a commit as a soft offset. Returns false if it has to take the way through the log. */
-bool progress_keep(struct broker *broker, const struct offset_commit *commit);
+/* Keeps a commit as a soft offset, or forwards it for that. Returns false if it has to be logged.
+ */
+bool progress_take(struct broker *broker, const struct offset_commit *commit);
 
-/* Passes a client's commit from a follower to the leader, which then also knows who reads the
- * queue. `kind` is a value of FIELD_PASSED_ON. Returns false if this replica cannot do that. */
-bool progress_pass_on(struct broker *broker, struct channel *channel,
-                      const struct offset_commit *commit, const char *kind);
+/* Call for each operation that a follower forwards, in their order. Returns true if it has become
+ * a soft offset, and so is not to be logged. */
+bool progress_absorbs(struct broker *broker, const struct operation *operation);
 
 /* Proposes all soft offsets, and keeps no new ones for a period. Call before a planned end of this
  * leader's service. */

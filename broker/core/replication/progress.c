@@ -1,57 +1,61 @@
-#include "broker/core/consume/progress.h"
+#include "broker/core/replication/progress.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/consume/consume_service.h"
-#include "broker/core/positions/positions.h"
-#include "broker/core/replication/relay.h"
 #include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/state/feature.h"
-#include "common/remoting/codes.h"
-#include "common/remoting/extension.h"
 
 enum { QUEUES_PER_TICK_MAX = 16384, ROW_COST = 4 /* In queues. */, OPERATION_SIZE_ABOUT = 256 };
 
 static bool hands_over(const struct broker *broker)
 {
-    return clock_monotonic_ms(broker->ports->clock) < broker->consume->progress.hard_until_ms;
+    return clock_monotonic_ms(broker->ports->clock) < broker->progress.hard_until_ms;
 }
 
-bool progress_keep(struct broker *broker, const struct offset_commit *commit)
+static bool forward(struct broker *broker, const struct offset_commit *commit)
 {
-    // In a watched topic, followers judge consumers by the logged offset.
-    if (!broker_drives(broker) || machine_feature_level(broker->machine) < FEATURE_LEVEL_6 ||
-        hands_over(broker) || !machine_offset_advances(broker->machine, commit) ||
-        position_watch_id(broker, commit->topic) != 0) {
+    struct buf *entry;
+    if (proposer_begin(&broker->proposer, OPERATION_SIZE_ABOUT, &entry) != STATUS_OK) {
+        return false;
+    }
+    struct operation_progress progress;
+    progress.group = commit->group;
+    progress.topic = commit->topic;
+    progress.count = 1;
+    progress.queues[0].id = commit->queue_id;
+    progress.queues[0].offset = commit->offset;
+    entry_put_progress(entry, &progress);
+    proposer_add(&broker->proposer, &(struct waiter){0});
+    return true;
+}
+
+bool progress_take(struct broker *broker, const struct offset_commit *commit)
+{
+    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_6 ||
+        !machine_offset_advances(broker->machine, commit)) {
+        return false;
+    }
+    if (!broker_leads(broker)) {
+        return forward(broker, commit);
+    }
+    if (!broker_drives(broker) || hands_over(broker)) {
         return false;
     }
     soft_offset_raise(broker->machine, commit);
     return true;
 }
 
-bool progress_pass_on(struct broker *broker, struct channel *channel,
-                      const struct offset_commit *commit, const char *kind)
+bool progress_absorbs(struct broker *broker, const struct operation *operation)
 {
-    if (broker_leads(broker) || channel->via != NULL || relay_congested(broker->relay) ||
-        machine_feature_level(broker->machine) < FEATURE_LEVEL_6) {
-        return false;
+    ASSERT(broker_leads(broker));
+    if (operation->type == OPERATION_OFFSET_SET) {
+        soft_offset_lower(broker->machine, &operation->offset_set.commit);
     }
-    struct command note;
-    struct buf numbers = {0};
-    buf_reserve(&numbers, OPERATION_SIZE_ABOUT); // The fields borrow from it.
-    command_init_request(&note, REQUEST_UPDATE_CONSUMER_OFFSET, 0);
-    note.flag = COMMAND_FLAG_ONEWAY;
-    note.serialize_type = SERIALIZE_BINARY;
-    command_add(&note, "consumerGroup", commit->group);
-    command_add(&note, "topic", commit->topic);
-    command_add_i64(&note, "queueId", commit->queue_id, &numbers);
-    command_add_i64(&note, "commitOffset", commit->offset, &numbers);
-    command_add(&note, FIELD_PASSED_ON, slice_text(kind));
-    const struct request copy = {
-        .command = &note, .channel = channel, .to = {.channel_id = channel->id}};
-    bool passed = relay_request(broker->relay, &copy, RELAY_COPY) == STATUS_PENDING;
-    buf_close(&numbers);
-    channel->last_batch = passed ? BATCH_RELAYED : channel->last_batch;
-    return passed;
+    const struct operation_progress *progress = &operation->progress;
+    return operation->type == OPERATION_PROGRESS && progress->count == 1 &&
+           progress_take(broker, &(struct offset_commit){.group = progress->group,
+                                                         .topic = progress->topic,
+                                                         .queue_id = progress->queues[0].id,
+                                                         .offset = progress->queues[0].offset});
 }
 
 /* Returns the cost in queues, or 0 if the proposer takes nothing now. */
@@ -89,7 +93,7 @@ static void propose_oldest(struct broker *broker, size_t budget)
 void progress_harden(struct broker *broker)
 {
     if (broker_leads(broker) && broker->ports->quorum_fresh(broker->ports->context)) {
-        broker->consume->progress.hard_until_ms =
+        broker->progress.hard_until_ms =
             clock_monotonic_ms(broker->ports->clock) + PROGRESS_PERIOD_MS;
         propose_oldest(broker, SIZE_MAX);
     }
@@ -98,6 +102,9 @@ void progress_harden(struct broker *broker)
 void progress_on_leaving(struct broker *broker, struct channel *channel, struct slice group)
 {
     const struct client_group *members = channel_consumes_in(channel, group);
+    if (!broker_leads(broker) && channel->last_batch != 0) {
+        channel->last_batch = BATCH_RELAYED; // The leader does it, and the response must wait.
+    }
     if (members == NULL || !broker_leads(broker)) {
         return;
     }
@@ -109,7 +116,7 @@ void progress_on_leaving(struct broker *broker, struct channel *channel, struct 
 
 void progress_tick(struct broker *broker, uint64_t now_ms)
 {
-    struct progress *progress = &broker->consume->progress;
+    struct progress *progress = &broker->progress;
     if (now_ms - progress->clean_ms >= PROGRESS_PERIOD_MS && broker_leads(broker)) {
         propose_oldest(broker, QUEUES_PER_TICK_MAX);
     }
