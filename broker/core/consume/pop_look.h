@@ -69,6 +69,7 @@ struct pop {
     uint32_t moves;          /* Of its group, past messages that it does not want. */
     bool from_max;           /* A group that is new to the queue begins at its end. */
     bool subscribes;         /* It has yet to store where the group begins; see pop_subscribe.h. */
+    bool watches;            /* See pop_watch.h. */
     struct message_filter *filter;
     struct lite_reader lite;
 };

@@ -7,6 +7,7 @@
 #include "broker/core/consume/pop_answer.h"
 #include "broker/core/consume/pop_subscribe.h"
 #include "broker/core/consume/pop_take.h"
+#include "broker/core/consume/pop_watch.h"
 #include "broker/core/read/read_service.h"
 #include "broker/machine/consumers/pops.h"
 #include "common/remoting/codes.h"
@@ -370,7 +371,9 @@ static void park(struct pops *pops, struct pop *pop, bool again)
     struct channel *channel = channels_find(&pops->broker->channels, pop->to.channel_id);
     struct parked_pop *parked = mem_zalloc(sizeof *parked);
     parked->pop = *pop;
-    wait_list_add(&pops->waits, &parked->entry, channel, name_slice(&pop->topic), pop->deadline_ms);
+    uint64_t look_ms = clock_monotonic_ms(pops->broker->ports->clock) + POP_WATCH_LOOK_MS;
+    wait_list_add(&pops->waits, &parked->entry, channel, name_slice(&pop->topic),
+                  pop->watches && look_ms < pop->deadline_ms ? look_ms : pop->deadline_ms);
     struct parked_topic *topic = topic_of(parked->entry.place);
     topic->again |= again;
     topic->ordered |= pop->attempt != POP_UNORDERED;
@@ -506,7 +509,9 @@ static void expire(struct pops *pops, uint64_t now_ms)
     struct wait_entry *due;
     for (size_t i = 0; (due = wait_list_next_due(&pops->waits, until_ms, i)) != NULL; i++) {
         struct pop pop = unpark(CONTAINER_OF(due, struct parked_pop, entry));
-        if (broker_leads(pops->broker)) {
+        if (broker_leads(pops->broker) && pop_watch_goes_on(pops->broker, &pop)) {
+            pops_serve(pops, &pop);
+        } else if (broker_leads(pops->broker)) {
             answer_none(pops, &pop);
         } else {
             pop_answer_none(pops->broker, &pop, RESPONSE_POLLING_TIMEOUT);

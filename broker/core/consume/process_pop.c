@@ -101,6 +101,9 @@ static enum status check_topic(struct broker *broker, struct request *request,
                                const struct pop_header *header)
 {
     const struct topic *topic = machine_topic_find(broker->machine, header->topic);
+    if (topic == NULL && pop_watch_awaits_topic(request->command, header->topic)) {
+        return STATUS_OK;
+    }
     if (topic == NULL) {
         return request_fail(request, STATUS_TOPIC_UNKNOWN, "topic %.*s does not exist on %s",
                             SLICE_ARGS(header->topic), broker->group->name.text);
@@ -172,7 +175,7 @@ static void choose_rank(struct broker *broker, const struct command *command, st
     const struct topic *topic = machine_topic_find(broker->machine, name_slice(&pop->topic));
     // A retry topic has the ranks of the topic that the gateway reads.
     bool inherits = pop->origin != 0 && command_find(command, POP_FIELD_RANK, &(struct slice){0});
-    if (pop->queue_id >= 0 || pop->attempt != POP_UNORDERED ||
+    if (topic == NULL || pop->queue_id >= 0 || pop->attempt != POP_UNORDERED ||
         !(inherits || topic_attributes_have(buf_slice(&topic->attributes), TOPIC_TYPE_PRIORITY))) {
         return;
     }

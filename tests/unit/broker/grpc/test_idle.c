@@ -11,7 +11,6 @@ static int open_world(void **state)
     (void)state;
     world_open_following(GROUPS, FEATURE_LEVEL_6);
     put_topic("T", 2);
-    put_topic("%RETRY%G", 1);
     put_consumer_group("G", 16, false);
     client = client_connect();
     return 0;
@@ -79,6 +78,7 @@ static void a_replayed_message_arrives_at_once(void **state)
 {
     (void)state;
     struct stream *stream = fall_idle();
+    put_topic("%RETRY%G", 1);
     store(1, "%RETRY%G", 0, "RETRY_TOPIC\1T\2", 0, slice_text("m"));
     expect_delivery(stream);
 }
@@ -92,6 +92,36 @@ static void a_reset_offset_delivers_at_once(void **state)
     struct harness_pipe *admin = harness_connect(harness_leader(world.groups[0]), 5000);
     harness_send(admin, REQUEST_INVOKE_BROKER_TO_RESET_OFFSET, 1, 0, NO_BODY, "group", "G", "topic",
                  "T", "timestamp", "0", "isForce", "true", NULL);
+    expect_delivery(stream);
+    harness_disconnect(admin);
+}
+
+static void a_deleted_group_subscribes_again_within_seconds(void **state)
+{
+    (void)state;
+    struct stream *stream = fall_idle();
+    struct harness_replica *leader = harness_leader(world.groups[0]);
+    struct harness_pipe *admin = harness_connect(leader, 5000);
+    harness_send(admin, REQUEST_DELETE_SUBSCRIPTIONGROUP, 1, 0, NO_BODY, "groupName", "G",
+                 "cleanOffset", "true", NULL);
+    world_advance(5500);
+    assert_true(
+        machine_offset_find(leader->machine, slice_text("G"), slice_text("T"), 0, &(int64_t){0}));
+    store_some(0, "T", 0, 1);
+    expect_delivery(stream);
+    harness_disconnect(admin);
+}
+
+static void queues_that_become_readable_deliver_within_seconds(void **state)
+{
+    (void)state;
+    struct harness_pipe *admin = harness_connect(harness_leader(world.groups[0]), 5000);
+    harness_send(admin, REQUEST_UPDATE_AND_CREATE_TOPIC, 1, 0, NO_BODY, "topic", "T",
+                 "readQueueNums", "2", "writeQueueNums", "4", "perm", "6", NULL);
+    struct stream *stream = fall_idle();
+    store_some(0, "T", 3, 1);
+    put_topic_in(0, "T", 4, 6);
+    world_advance(5500);
     expect_delivery(stream);
     harness_disconnect(admin);
 }
@@ -176,6 +206,8 @@ int main(void)
         TEST(a_message_in_any_group_arrives_at_once),
         TEST(a_replayed_message_arrives_at_once),
         TEST(a_reset_offset_delivers_at_once),
+        TEST(a_deleted_group_subscribes_again_within_seconds),
+        TEST(queues_that_become_readable_deliver_within_seconds),
         TEST(consumers_that_have_stopped_waiting_delay_no_other),
         TEST(a_group_that_gains_the_topic_is_watched),
         TEST(a_lost_connection_is_watched_again),
