@@ -3,6 +3,7 @@
 #include "broker/grpc/service.h"
 #include "broker/grpc/gateway.h"
 #include "broker/grpc/sessions/nodes.h"
+#include "broker/grpc/sessions/topics.h"
 #include "broker/grpc/transport/http2.h"
 #include "broker/grpc/transport/jobs.h"
 #include "broker/host/links/group_tls.h"
@@ -302,10 +303,25 @@ static void follow_floating(struct grpc_service *service)
     }
 }
 
+/* The node's replicas report it along with their own. */
+static void publish_use(const struct grpc_service *service)
+{
+    struct node_signals *signals = node_board_signals(service->board);
+    const struct gateway *gateway = &service->gateway;
+    uint64_t connections = u64_max(service->connection_count, gateway->session_count);
+    if (signals->grpc_topics_max == 0 || signals->grpc_connections != connections ||
+        signals->grpc_topics != gateway->topics.count) {
+        signals->grpc_connections = connections;
+        signals->grpc_topics = gateway->topics.count;
+        signals->grpc_topics_max = VIEWS_MAX;
+    }
+}
+
 static void on_turn(uv_prepare_t *turn)
 {
     struct grpc_service *service = CONTAINER_OF(turn, struct grpc_service, turn);
     service->log.level = service->gateway.settings->log_level;
+    publish_use(service);
     if (node_board_follow(service->board, &service->view) && service->view->topology != NULL) {
         catalog_follow(&service->gateway.catalog, service->view->topology);
         nodes_follow(&service->gateway, service->view->topology);

@@ -36,6 +36,10 @@ struct node_signals {
     _Atomic uint64_t mirror_ticks; /* Rises while this node leads a group that has a mirror. */
     /* By group number, the leader that this node's replica knows; 0 if none. */
     _Atomic uint8_t leader_ids[UINT16_MAX + 1];
+    /* The gateway's use of its bounds. All stay 0 on a node without one. */
+    _Atomic uint64_t grpc_connections;
+    _Atomic uint64_t grpc_topics;
+    _Atomic uint64_t grpc_topics_max;
     struct floating_signals floating;
 };
 

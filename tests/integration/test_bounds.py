@@ -6,6 +6,7 @@ import unittest
 
 from cluster import wait_for
 from findings import expect_finding
+from ports import port_run
 from remoting import Connection, encode
 from web import WebCluster
 
@@ -43,6 +44,12 @@ class Bounds(unittest.TestCase):
         self.cluster.wait_metric("raftmq_bound_limit", 100, bound="connections")
         self.leaked.close()
         expect_finding(self.cluster)
+
+    def test_connections_of_a_gateway(self) -> None:
+        port = port_run(1)
+        self.start(WebCluster(nodes=1, settings={"maxConnections": 100, "grpcServerPort": port}))
+        self.leak(f"127.0.0.1:{port}", 100)
+        self.expect_reached("bound of 100 grpc-connections (maxConnections)")
 
     def test_held_pulls(self) -> None:
         self.start(WebCluster(nodes=1, groups=1, settings={"maxHeldPulls": 10}))

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 
 enum {
-    VIEWS_MAX = 16384,
     REFRESH_AFTER_MS = 2000,
     STALE_AFTER_MS = 10000,
     /* A topic that is unused this long leaves the cache. SDKs query their routes every 30

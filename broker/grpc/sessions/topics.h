@@ -10,6 +10,8 @@
 #include "broker/grpc/sessions/rotation.h"
 #include "broker/grpc/transport/call.h"
 
+enum { VIEWS_MAX = 16384 };
+
 enum shard_state { SHARD_UNKNOWN, SHARD_ABSENT, SHARD_PRESENT };
 
 /* A topic's queues in one broker group. `readable` and `writable` are 0 if the topic's permission

@@ -109,6 +109,13 @@ static struct bounds measure_bounds(const struct group_host *host)
     lite_bounds(&host->broker, &bounds);
     bounds.of[BOUND_CONNECTIONS] =
         (struct bound_use){host->clients.ordinary.count, host->settings->connections_max};
+    const struct node_signals *signals = host->signals;
+    if (signals != NULL && signals->grpc_topics_max > 0) {
+        bounds.of[BOUND_GRPC_CONNECTIONS] =
+            (struct bound_use){signals->grpc_connections, host->settings->connections_max};
+        bounds.of[BOUND_GRPC_TOPICS] =
+            (struct bound_use){signals->grpc_topics, signals->grpc_topics_max};
+    }
     uint64_t descriptors = descriptor_budget().clients;
     if (descriptors != UINT64_MAX) {
         bounds.of[BOUND_DESCRIPTORS] =

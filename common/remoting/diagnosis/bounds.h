@@ -33,6 +33,8 @@
     X(RESIDENT_POPS, "pops-in-memory", "")                                                         \
     X(LITE_SUBSCRIPTIONS, "lite-subscriptions", "")                                                \
     X(LITE_CLIENTS, "lite-clients", "")                                                            \
+    X(GRPC_CONNECTIONS, "grpc-connections", "maxConnections")                                      \
+    X(GRPC_TOPICS, "grpc-topics", "")                                                              \
     X(NAMESERVER_CONNECTIONS, "nameserver-connections", "connectionsMax")                          \
     X(NAMESERVER_TOPICS, "nameserver-topics", "")
 
