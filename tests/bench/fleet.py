@@ -44,6 +44,7 @@ class Site:
     log_bytes: Callable[[], int]  # On one host.
     fail: Callable[[], None]
     metrics: list[str]
+    terms: Callable[[], int] = int  # Summed over the broker groups.
 
 
 def prepare(broker: Connection, shape: Shape, queues: int) -> None:
@@ -75,7 +76,8 @@ def raftmq(shape: Shape, binaries: str) -> Iterator[Site]:
             lambda: sum(cluster.status(1, group)["logEndPosition"] for group in cluster.group_names),
             lambda: cluster.kill(cluster.wait_leader("broker-a")),
             [f"http://127.0.0.1:{each['httpPort']}/metrics"
-             for each in cluster.node_settings.values()])
+             for each in cluster.node_settings.values()],
+            lambda: sum(cluster.status(1, group)["term"] for group in cluster.group_names))
 
 
 @contextlib.contextmanager
@@ -161,11 +163,13 @@ def until_served(fleet: Fleet, rate: int, since: float) -> float:
 
 
 def measure(site: Site, shape: Shape, options: argparse.Namespace) -> dict[str, float]:
+    terms = site.terms()
     with Fleet(site.nameserver, shape, site.user) as fleet:
         fleet.wait_served(PATIENCE_SECONDS)
         fleet.go_on(options.rate)
         time.sleep(options.warm_up)
         found = steady(site, fleet, options.rate, options.seconds)
+        found["Elections since the applications started"] = site.terms() - terms
     if not options.steady:
         since, turned = time.monotonic(), turns(site)
         with Fleet(site.nameserver, shape, site.user) as fleet:
