@@ -108,6 +108,9 @@ void progress_on_leaving(struct broker *broker, struct channel *channel, struct 
     if (members == NULL || !broker_leads(broker)) {
         return;
     }
+    if (members->subscriptions.count == 0) { // It chooses its queues itself.
+        propose_oldest(broker, QUEUES_PER_TICK_MAX);
+    }
     MAP_FOREACH(node, &members->subscriptions)
     {
         (void)propose_row(broker, group, node->key);

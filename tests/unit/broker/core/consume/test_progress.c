@@ -225,6 +225,7 @@ static void a_rewind_at_a_follower_that_has_not_seen_the_progress_stays(void **s
     harness_disconnect(consumer);
     consumer = harness_connect(&harness->replicas[2], 5002);
     join("G", "CONSUME_PASSIVELY");
+    pull("G", 3);
     commit(consumer, 0, "3");
     assert_int_equal(response(consumer).code, 0);
     assert_stays_at(3);
