@@ -144,7 +144,7 @@ static void publish_sample(struct group_host *host, uint64_t now)
         .broker = broker->counters,
         .early = machine_early_deletion(broker->machine),
         .commit_latency = host->monitor.commit_latency,
-        .turns = host->seat == NULL ? (struct latency){0} : *loop_seat_turns(host->seat),
+        .turns = host->seat == NULL ? (struct latency){.sum_us = 0} : *loop_seat_turns(host->seat),
         .elections = host->membership.elections.count,
         .oldest_pending_ms = oldest_pending_ms(broker),
         .contradicted = machine_contradiction_counts(broker->machine).open,
