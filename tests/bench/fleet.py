@@ -73,7 +73,8 @@ def raftmq(shape: Shape, binaries: str) -> Iterator[Site]:
         cluster.create_topic("routed-after-those")
         yield Site(
             cluster.namesrv, "shop", [cluster.processes[f"node-{n}"].pid for n in cluster.nodes],
-            lambda: sum(cluster.status(1, group)["logEndPosition"] for group in cluster.group_names),
+            lambda: sum(cluster.status(1, group)["logEndPosition"]
+                        for group in cluster.group_names),
             lambda: cluster.kill(cluster.wait_leader("broker-a")),
             [f"http://127.0.0.1:{each['httpPort']}/metrics"
              for each in cluster.node_settings.values()],

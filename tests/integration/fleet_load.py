@@ -51,7 +51,8 @@ class Fleet(contextlib.ExitStack):
     def __init__(self, nameserver, shape, user=""):
         super().__init__()
         self.shape = shape
-        resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
+        _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
         count = math.ceil(shape.applications / PER_PROCESS)
         self.processes = [self.enter_context(subprocess.Popen(
             [PROGRAM, nameserver, user, user and secret_of(user), str(shape.instances),

@@ -20,7 +20,8 @@ def formula(pattern):
 
 class Sizing(unittest.TestCase):
     def test_the_log_grows_as_the_manual_says(self):
-        cluster = self.enterContext(SecuredCluster())
+        # The formula is for a steady leader.
+        cluster = self.enterContext(SecuredCluster(settings={"electionTimeoutMs": 1000}))
         cluster.level = 6
         cluster.wait_ready()
         cluster.create_topic("load-0", QUEUES)

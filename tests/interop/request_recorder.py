@@ -35,7 +35,8 @@ class Recorder(contextlib.ExitStack):
         for group in cluster.group_names:
             leader = cluster.wait_leader(group)
             for node in cluster.nodes:
-                self._serve(cluster.address(node, group), "leader" if node == leader else "follower")
+                self._serve(cluster.address(node, group),
+                            "leader" if node == leader else "follower")
         self.namesrv = self._serve(cluster.namesrv, "nameserver")
 
     def _serve(self, address, role):

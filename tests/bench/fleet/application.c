@@ -63,7 +63,7 @@ void link_call(struct link *link, struct draft *draft, uint64_t timeout_ms, rpc_
         }
     }
     if (done != NULL && status != STATUS_PENDING) {
-        done(context, status, NULL);
+        done(context, STATUS_CONNECT_FAILED, NULL);
     }
 }
 

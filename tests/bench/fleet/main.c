@@ -68,7 +68,7 @@ int main(int argc, char **argv)
     fleet.instances = (int)strtol(argv[4], NULL, 10);
     fleet.loop = uv_default_loop();
     fleet.random.state = map_hash(slice_text(argv[FIRST_APPLICATION]));
-    applications = (struct application **)mem_alloc((size_t)argc * sizeof *applications);
+    applications = (struct application **)mem_alloc((size_t)argc * sizeof(struct application *));
     for (int i = FIRST_APPLICATION; i < argc; i++) {
         char *rest;
         int number = (int)strtol(argv[i], &rest, 10);
