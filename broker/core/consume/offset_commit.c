@@ -86,10 +86,10 @@ enum status offset_set_propose(struct broker *broker, const struct offset_commit
     // Judged on arrival: a commit that is progress now must not rewind if it reaches the log late.
     bool goes_back = commit->offset < known || commit->offset < last->committed ||
                      commit->offset < last->carried;
-    // A follower does not know the highest offset, so it lets apply compare the two. It need not
-    // if it has seen the consumer's progress, or if no response would claim a rewind.
-    bool routine =
-        source.familiar ? source.periodic || source.oneway : source.periodic && source.oneway;
+    // A follower does not know the highest offset, so it lets apply compare the two. The exceptions
+    // come again by a timer: a push consumer's one-way commit, and an idle consumer's repeat.
+    bool idle = commit->offset == known && commit->offset == last->committed;
+    bool routine = idle ? source.periodic || source.oneway : source.periodic && source.oneway;
     bool may_go_back = goes_back || (!routine && !broker_leads(broker) && in_touch(broker));
     // Anything else is logged, because a lower offset may be on its way to our state.
     bool repeats = routine || source.periodic

@@ -18,7 +18,6 @@ void offset_commit_carry(struct broker *broker, const struct offset_commit *comm
 struct commit_source {
     bool periodic; /* The client repeats the commit by a timer. */
     bool oneway;   /* It is a consumer's, and gets no response. */
-    bool familiar; /* Its connection also made the previous commit at this replica. */
 };
 
 /* The same for a client's explicit commit, which may also lower the offset (decision 0031).

@@ -164,8 +164,6 @@ static struct commit_source note_source(struct broker *broker, struct request *r
     const struct queue *queue = machine_queue_find(broker->machine, place->topic, place->queue_id);
     if (channel_consumes_in(request->channel, place->group) != NULL) {
         source.oneway = request->to.oneway;
-        source.familiar =
-            queue_committer_stays(&broker->traffic, place->group, queue, request->channel->id);
         request->channel->consumed_ms = clock_monotonic_ms(broker->ports->clock);
         queue_owner_note(&broker->traffic, place->group, queue, request->channel->id);
         report_owner(broker, request, place);

@@ -11,11 +11,6 @@
 void queue_owner_note(struct traffic *traffic, struct slice group, const struct queue *queue,
                       uint64_t channel_id);
 
-/* Records that this channel committed an offset. Returns true if it made the previous commit too.
- */
-bool queue_committer_stays(struct traffic *traffic, struct slice group, const struct queue *queue,
-                           uint64_t channel_id);
-
 /* Returns the id of the channel that last consumed the queue for this consumer group, or 0 if none
  * is known. The channel may have closed since. */
 uint64_t queue_owner(const struct traffic *traffic, struct slice group, const struct queue *queue);

@@ -31,7 +31,6 @@ struct entry {
     struct entry_key key;
     struct queue_progress progress;
     uint64_t owner; /* The id of the channel that last consumed the queue (queue_owners.h). */
-    uint64_t committer;
     uint32_t touches;
 };
 
@@ -118,16 +117,6 @@ void queue_owner_note(struct traffic *traffic, struct slice group, const struct 
         entry->owner = channel_id;
         entry->touches++;
     }
-}
-
-bool queue_committer_stays(struct traffic *traffic, struct slice group, const struct queue *queue,
-                           uint64_t channel_id)
-{
-    struct entry *entry =
-        CONTAINER_OF(traffic_progress(traffic, group, queue), struct entry, progress);
-    bool stays = entry->committer == channel_id;
-    entry->committer = channel_id;
-    return stays;
 }
 
 uint32_t queue_owner_touches(const struct traffic *traffic, struct slice group,

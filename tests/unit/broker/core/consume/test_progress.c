@@ -222,9 +222,14 @@ static void a_rewind_at_a_follower_that_has_not_seen_the_progress_stays(void **s
 {
     (void)state;
     harness_link(&harness->replicas[2]);
-    harness_disconnect(consumer);
+    struct harness_pipe *other = consumer;
     consumer = harness_connect(&harness->replicas[2], 5002);
     join("G", "CONSUME_PASSIVELY");
+    commit(consumer, 0, "2");
+    assert_int_equal(response(consumer).code, 0);
+    commit(other, COMMAND_FLAG_ONEWAY, "9");
+    assert_int_equal(shown(), 9);
+    harness_disconnect(other);
     pull("G", 3);
     commit(consumer, 0, "3");
     assert_int_equal(response(consumer).code, 0);
