@@ -76,8 +76,11 @@ class Standby(unittest.TestCase):
         self.assertEqual(send(new, "Orders", 1, "fresh").fields["queueOffset"], "50")
         self.assertEqual(keys(new, "Orders").count("soon"), 1)
         self.assertEqual(offset_of(new, "Billing", "Orders", 1), 17)
-        for half in self.halves[group].values():
-            new.invoke(37, half | {"commitOrRollback": str(COMMIT)}, expect=None)
+        for key, half in self.halves[group].items():
+            new.invoke(37, half | {"commitOrRollback": str(COMMIT)},
+                       expect=0 if key == "open" else None)
+        # This replica may have handed leadership back, and then applies the commit later.
+        wait_for("the commit", lambda: f"open-{group}" in keys(new, "Pending"))
         self.assertEqual(keys(new, "Pending"), [f"committed-{group}", f"open-{group}"])
         delays = new.invoke("RAFTMQ_LIST_DELAYED", {"topic": "Pending", "maxNum": "10"})
         self.assertEqual(json.loads(delays.body)["waiting"], 1)
