@@ -6,7 +6,7 @@
 #define ADMIN_CLI_H
 
 #include "common/base/check.h"
-#include "common/base/credentials.h"
+#include "common/base/security/credentials.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* Help texts, and suggestions for words that were mistyped. */
 #include "admin/cli_internal.h"
 #include "common/base/buf.h"
-#include "common/base/config_words.h"
+#include "common/base/settings/config_words.h"
 
 enum { TYPOS_MAX = 2, SUGGESTIONS_MAX = 3 };
 

@@ -1,6 +1,6 @@
 /* The command line of raftmq. */
 #include "admin/cli.h"
-#include "admin/commands/admin_backup.h"
+#include "admin/commands/backup/admin_backup.h"
 
 int main(int argc, char **argv)
 {

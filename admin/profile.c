@@ -2,10 +2,10 @@
 
 #include "admin/cli_internal.h"
 #include "admin/format/output.h"
-#include "common/base/config_syntax.h"
 #include "common/base/file.h"
-#include "common/base/nameserver_list.h"
 #include "common/base/scoped.h"
+#include "common/base/settings/config_syntax.h"
+#include "common/base/settings/nameserver_list.h"
 #include "common/remoting/names.h"
 
 #include <errno.h>

@@ -13,8 +13,8 @@
 #include "common/base/buf.h"
 #include "common/base/config.h"
 #include "common/base/decimal.h"
-#include "common/base/log_json.h"
-#include "common/base/notify.h"
+#include "common/base/json/log_json.h"
+#include "common/base/process/notify.h"
 #include "common/net/process_limits.h"
 
 #include <getopt.h>

@@ -1,9 +1,9 @@
 #include "client/client.h"
 
 #include "client/heartbeat.h"
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
-#include "common/base/nameserver_list.h"
+#include "common/base/settings/config_syntax.h"
+#include "common/base/settings/nameserver_list.h"
 #include "common/net/resolver.h"
 #include "common/remoting/security/credentials_file.h"
 

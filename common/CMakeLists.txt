@@ -1,5 +1,5 @@
 # base: libc only (and xxhash's header). Everything else stands on it.
-file(GLOB BASE_SOURCES CONFIGURE_DEPENDS base/*.c)
+file(GLOB_RECURSE BASE_SOURCES CONFIGURE_DEPENDS base/*.c)
 # The checksum is an archive of its own, so that programs link libraftmq.a without ISA-L.
 list(FILTER BASE_SOURCES EXCLUDE REGEX "/crc32c\\.c$")
 raftmq_library(raftmq_crc SOURCES base/crc32c.c LINK raftmq_base PkgConfig::ISAL)

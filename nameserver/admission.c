@@ -1,7 +1,7 @@
 #include "nameserver/admission.h"
 
-#include "common/base/capacity.h"
 #include "common/base/min_max.h"
+#include "common/base/process/capacity.h"
 #include "nameserver/nameserver_internal.h"
 
 enum {

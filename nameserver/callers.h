@@ -4,7 +4,7 @@
 #define NAMESERVER_CALLERS_H
 
 #include "common/base/buf.h"
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 
 enum { CALLERS_MAX = 8, CALLER_MEMORY_MS = 120 * 1000 };
 

@@ -1,6 +1,6 @@
 /* raftmq-nameserver: options, signals, the loop. */
-#include "common/base/log_json.h"
-#include "common/base/notify.h"
+#include "common/base/json/log_json.h"
+#include "common/base/process/notify.h"
 #include "common/base/tls_keys.h"
 #include "common/net/process_limits.h"
 #include "nameserver/monitor.h"

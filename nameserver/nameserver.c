@@ -1,6 +1,6 @@
 #include "nameserver/nameserver.h"
 
-#include "common/base/sandbox.h"
+#include "common/base/process/sandbox.h"
 #include "common/net/tls_config.h"
 #include "common/remoting/codes.h"
 #include "nameserver/container_routes.h"

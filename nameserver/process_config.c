@@ -1,5 +1,5 @@
 /* Key-value configuration (100-102, 219) and the nameserver's own (318, 319). */
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "nameserver/nameserver_internal.h"
 
 static enum status read_key(const struct command *command, struct slice *space, struct slice *key);

@@ -3,8 +3,8 @@
 #include "common/remoting/names.h"
 #include "nameserver/route_table_internal.h"
 
+#include "common/base/cluster/lineage.h"
 #include "common/base/limits.h"
-#include "common/base/lineage.h"
 
 #include <stdlib.h>
 

@@ -46,7 +46,7 @@ struct registration {
     struct slice broker;
     struct slice address;
     int64_t id;
-    int64_t lineage; /* Its id (common/base/lineage.h); 0: only the term counts. */
+    int64_t lineage; /* Its id (common/base/cluster/lineage.h); 0: only the term counts. */
     struct slice ha_address;
     struct slice stable_address;   /* Optional. */
     struct slice external_address; /* Optional. */

@@ -1,7 +1,7 @@
 #include "nameserver/settings.h"
 
-#include "common/base/http_keys.h"
-#include "common/base/log_json.h"
+#include "common/base/json/log_json.h"
+#include "common/base/settings/http_keys.h"
 #include "common/base/tls_keys.h"
 
 static const struct config_key keys[] = {

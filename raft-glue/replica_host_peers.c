@@ -2,7 +2,7 @@
  * told. */
 #include "raft-glue/replica_host_internal.h"
 
-#include "common/base/lineage.h"
+#include "common/base/cluster/lineage.h"
 #include "raft-glue/state/replica_first.h"
 #include "raft-glue/wire/replica_address.h"
 

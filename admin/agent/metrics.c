@@ -1,7 +1,7 @@
 #include "admin/agent/metrics.h"
 
 #include "common/base/clock.h"
-#include "common/base/http_keys.h"
+#include "common/base/settings/http_keys.h"
 #include "common/http/prometheus.h"
 #include "common/http/server.h"
 

@@ -4,7 +4,7 @@
 #ifndef ADMIN_AGENT_REPLICAS_H
 #define ADMIN_AGENT_REPLICAS_H
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 
 enum {
     AGENT_REPLICAS_MAX = 12,

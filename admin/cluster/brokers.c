@@ -1,7 +1,7 @@
 #include "admin/cluster/brokers.h"
 
-#include "admin/cluster/fan_out.h"
-#include "admin/cluster/roster.h"
+#include "admin/cluster/requests/fan_out.h"
+#include "admin/cluster/requests/roster.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"

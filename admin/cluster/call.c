@@ -1,6 +1,6 @@
 #include "admin/cluster/call.h"
 
-#include "admin/cluster/roll_call.h"
+#include "admin/cluster/requests/roll_call.h"
 #include "common/base/arena.h"
 #include "common/base/clock.h"
 #include "common/net/resolver.h"

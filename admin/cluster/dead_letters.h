@@ -12,7 +12,7 @@
 #ifndef ADMIN_CLUSTER_DEAD_LETTERS_H
 #define ADMIN_CLUSTER_DEAD_LETTERS_H
 
-#include "admin/cluster/fan_out.h"
+#include "admin/cluster/requests/fan_out.h"
 #include "common/base/name.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"

@@ -1,7 +1,7 @@
 #include "admin/cluster/member_change.h"
 
-#include "admin/cluster/record.h"
 #include "admin/cluster/replica_status.h"
+#include "admin/cluster/requests/record.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/remoting/codes.h"

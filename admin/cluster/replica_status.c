@@ -1,6 +1,6 @@
 #include "admin/cluster/replica_status.h"
 
-#include "admin/cluster/tolerance.h"
+#include "admin/cluster/health/tolerance.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/remoting/cluster/topology.h"

@@ -3,7 +3,7 @@
 #define ADMIN_CLUSTER_REPLICA_STATUS_H
 
 #include "admin/cluster/brokers.h"
-#include "common/base/health.h"
+#include "common/base/cluster/health.h"
 
 #include <jansson.h>
 

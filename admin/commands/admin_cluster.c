@@ -1,7 +1,7 @@
 /* raftmq cluster: how all groups and replicas are. */
+#include "admin/cluster/health/route_health.h"
 #include "admin/cluster/replica_status.h"
-#include "admin/cluster/roll_call.h"
-#include "admin/cluster/route_health.h"
+#include "admin/cluster/requests/roll_call.h"
 #include "admin/findings/diagnosis.h"
 #include "admin/findings/finding.h"
 #include "admin/findings/of_floating.h"

@@ -3,7 +3,7 @@
 #define ADMIN_COMMANDS_ADMIN_DLQ_H
 
 #include "admin/cluster/dead_letters.h"
-#include "admin/cluster/search_limits.h"
+#include "admin/cluster/messages/search_limits.h"
 
 /* Which letters of a group a command is about; what is NULL or 0 does not matter. */
 struct letter_selection {

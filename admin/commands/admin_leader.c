@@ -1,6 +1,6 @@
 /* raftmq leader: who leads, and who shall. */
-#include "admin/cluster/leader_pin.h"
-#include "admin/cluster/operations.h"
+#include "admin/cluster/nodes/leader_pin.h"
+#include "admin/cluster/nodes/operations.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/findings/of_record.h"
 #include "admin/format/output.h"

@@ -1,8 +1,8 @@
 /* raftmq message: take one back, get one by its id, find some by key. Sending is in
  * admin_message_send.c, and what a consumer does is in admin_message_pop.c. */
 #include "admin/commands/admin_message.h"
-#include "admin/cluster/fan_out.h"
-#include "admin/cluster/key_walk.h"
+#include "admin/cluster/messages/key_walk.h"
+#include "admin/cluster/requests/fan_out.h"
 #include "admin/format/message_json.h"
 #include "admin/format/output.h"
 #include "common/base/base64url.h"

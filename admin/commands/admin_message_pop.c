@@ -1,5 +1,5 @@
 /* raftmq message pop, ack: one receives messages of a group, another may say that they are done. */
-#include "admin/cluster/fan_out.h"
+#include "admin/cluster/requests/fan_out.h"
 #include "admin/commands/admin_message.h"
 #include "admin/format/message_json.h"
 #include "common/remoting/codes.h"

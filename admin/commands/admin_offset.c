@@ -1,6 +1,6 @@
 /* raftmq offset: where a consumer group goes on. How far it is tells `group describe`. */
-#include "admin/cluster/fan_out.h"
-#include "admin/cluster/group_copies.h"
+#include "admin/cluster/metadata/group_copies.h"
+#include "admin/cluster/requests/fan_out.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
 #include "common/remoting/attributes/lite_names.h"

@@ -1,8 +1,8 @@
 #include "admin/commands/admin_recover.h"
 
 #include "admin/cluster/member_change.h"
-#include "admin/cluster/record.h"
 #include "admin/cluster/replica_status.h"
+#include "admin/cluster/requests/record.h"
 #include "admin/format/fork_notice.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"

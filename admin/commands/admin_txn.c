@@ -2,8 +2,8 @@
  *
  * A transaction is named BROKER:POSITION, the broker group and the position of its half message in
  * that group's log. */
-#include "admin/cluster/fan_out.h"
-#include "admin/cluster/transactions.h"
+#include "admin/cluster/messages/transactions.h"
+#include "admin/cluster/requests/fan_out.h"
 #include "admin/format/message_json.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"

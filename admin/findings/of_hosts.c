@@ -1,7 +1,7 @@
 #include "admin/findings/of_hosts.h"
 
 #include "admin/cluster/call.h"
-#include "admin/cluster/shared_settings.h"
+#include "admin/cluster/health/shared_settings.h"
 #include "admin/findings/of_storage.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"

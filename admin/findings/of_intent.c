@@ -1,7 +1,7 @@
 #include "admin/findings/of_intent.h"
 
+#include "admin/cluster/health/tolerance.h"
 #include "admin/cluster/replica_status.h"
-#include "admin/cluster/tolerance.h"
 #include "admin/findings/survey.h"
 #include "admin/format/output.h"
 #include "common/remoting/cluster/group_intent.h"

@@ -3,7 +3,7 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/findings/survey.h"
 #include "admin/format/output.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/cluster/topology.h"
 
 #include <string.h>

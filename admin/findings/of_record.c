@@ -1,12 +1,12 @@
 #include "admin/findings/of_record.h"
 
-#include "admin/cluster/operations.h"
-#include "admin/cluster/roll_call.h"
-#include "admin/cluster/tolerance.h"
+#include "admin/cluster/health/tolerance.h"
+#include "admin/cluster/nodes/operations.h"
+#include "admin/cluster/requests/roll_call.h"
 #include "admin/findings/of_intent.h"
 #include "admin/findings/survey.h"
 #include "admin/format/output.h"
-#include "common/base/health.h"
+#include "common/base/cluster/health.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 

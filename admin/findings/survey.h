@@ -4,7 +4,7 @@
 #define ADMIN_FINDINGS_SURVEY_H
 
 #include "admin/findings/finding.h"
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 
 /* A sighting is one replica's row in the result of groups_status(), with its broker group and node.
  * All members are borrowed. */

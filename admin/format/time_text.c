@@ -1,9 +1,9 @@
 #include "admin/format/time_text.h"
 
 #include "common/base/clock.h"
-#include "common/base/config_syntax.h"
-#include "common/base/config_value.h"
 #include "common/base/decimal.h"
+#include "common/base/settings/config_syntax.h"
+#include "common/base/settings/config_value.h"
 
 #include <ctype.h>
 #include <strings.h>

@@ -2,8 +2,8 @@
  * MessageStoreConfig and AuthConfig (RocketMQ 4.9 to 5.5). */
 #include "admin/format/output.h"
 #include "admin/migrate/verdicts.h"
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/names.h"
 
 #include <strings.h>

@@ -3,8 +3,8 @@
 #include "admin/migrate/pending.h"
 
 #include "admin/format/output.h"
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/draft.h"
 #include "common/remoting/extension.h"

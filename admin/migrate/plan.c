@@ -4,7 +4,7 @@
 #include "admin/migrate/estimate.h"
 #include "admin/migrate/pending.h"
 #include "admin/migrate/verdicts.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"

@@ -3,7 +3,7 @@
 #include "broker/host/floating/check_wire.h"
 #include "broker/host/floating/floating_facts.h"
 #include "common/base/clock.h"
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/net/interfaces.h"
 
 #include <errno.h>

@@ -8,7 +8,7 @@
 #include "broker/host/storage/directory_owner.h"
 #include "common/base/config.h"
 #include "common/base/file.h"
-#include "common/base/sandbox.h"
+#include "common/base/process/sandbox.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,10 +4,10 @@
 #include "broker/host/group.h"
 #include "broker/host/group_feed.h"
 #include "broker/host/storage/group_removal.h"
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
-#include "common/base/descriptors.h"
 #include "common/base/min_max.h"
+#include "common/base/process/descriptors.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/base/states.h"
 #include "common/net/listener.h"
 

@@ -1,8 +1,8 @@
 #include "broker/http/api.h"
 
 #include "admin/cluster/brokers.h"
-#include "admin/cluster/configured_tls.h"
-#include "admin/cluster/roll_call.h"
+#include "admin/cluster/requests/roll_call.h"
+#include "admin/cluster/setup/configured_tls.h"
 #include "admin/format/output.h"
 #include "broker/core/config/settings_nameservers.h"
 #include "broker/http/endpoints.h"

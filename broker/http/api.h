@@ -6,7 +6,7 @@
 #include "broker/core/config/settings.h"
 #include "broker/http/api_turns.h"
 #include "broker/http/sessions.h"
-#include "common/base/login_throttle.h"
+#include "common/base/security/login_throttle.h"
 #include "common/http/server.h"
 
 #include <pthread.h>

@@ -1,7 +1,7 @@
 #include "broker/http/page_commands.h"
 
-#include "admin/cluster/queued_message.h"
-#include "admin/cluster/users.h"
+#include "admin/cluster/messages/queued_message.h"
+#include "admin/cluster/metadata/users.h"
 #include "admin/findings/own_findings.h"
 #include "admin/format/message_json.h"
 #include "common/remoting/codes.h"

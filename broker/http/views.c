@@ -1,8 +1,8 @@
 #include "broker/http/views.h"
 
 #include "admin/cluster/brokers.h"
-#include "admin/cluster/operations.h"
-#include "admin/cluster/record.h"
+#include "admin/cluster/nodes/operations.h"
+#include "admin/cluster/requests/record.h"
 #include "admin/format/output.h"
 #include "broker/core/stats/timeline.h"
 #include "common/base/clock.h"

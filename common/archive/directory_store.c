@@ -4,8 +4,8 @@
  * empty archive nor a place on the wrong disk. */
 #include "common/archive/back_ends.h"
 #include "common/base/list.h"
+#include "common/base/process/sandbox.h"
 #include "common/base/random.h"
-#include "common/base/sandbox.h"
 
 #include <dirent.h>
 #include <errno.h>

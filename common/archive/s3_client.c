@@ -4,7 +4,7 @@
 #include "common/archive/s3_signature.h"
 #include "common/archive/web_identity.h"
 #include "common/base/random.h"
-#include "common/base/system_trust.h"
+#include "common/base/security/system_trust.h"
 
 #include <curl/curl.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 #include "common/archive/s3_signature.h"
 
-#include "common/base/config_syntax.h"
 #include "common/base/file.h"
+#include "common/base/settings/config_syntax.h"
 
 #include <ctype.h>
 #include <openssl/hmac.h>

@@ -1,8 +1,8 @@
 #include "common/archive/web_identity.h"
 
 #include "common/archive/s3_document.h"
-#include "common/base/config_syntax.h"
 #include "common/base/file.h"
+#include "common/base/settings/config_syntax.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 #include "common/base/config.h"
 
-#include "common/base/config_syntax.h"
-#include "common/base/config_value.h"
-#include "common/base/config_words.h"
 #include "common/base/decimal.h"
+#include "common/base/settings/config_syntax.h"
+#include "common/base/settings/config_value.h"
+#include "common/base/settings/config_words.h"
 
 #include <ctype.h>
 #include <errno.h>

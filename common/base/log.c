@@ -1,6 +1,6 @@
 #include "common/base/log.h"
 
-#include "common/base/log_json.h"
+#include "common/base/json/log_json.h"
 #include "common/base/utf8.h"
 
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 #include "common/http/prometheus.h"
 
-#include "common/base/process_memory.h"
+#include "common/base/process/process_memory.h"
 #include "common/base/utf8.h"
 
 #include <inttypes.h>

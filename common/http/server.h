@@ -3,8 +3,8 @@
 #ifndef COMMON_HTTP_SERVER_H
 #define COMMON_HTTP_SERVER_H
 
+#include "common/base/cluster/host.h"
 #include "common/base/config.h"
-#include "common/base/host.h"
 
 enum { HTTP_CONNECTIONS_MAX = 96, HTTP_BODY_MAX = 16 * 1024, HTTP_PARAMETERS_MAX = 16 };
 

@@ -3,7 +3,7 @@
 #ifndef COMMON_LOOPS_DISK_BUDGET_H
 #define COMMON_LOOPS_DISK_BUDGET_H
 
-#include "common/base/io_pacer.h"
+#include "common/base/process/io_pacer.h"
 
 struct disk_budget;
 

@@ -1,7 +1,7 @@
 #include "common/net/cluster_key.h"
 
-#include "common/base/config_syntax.h"
 #include "common/base/file.h"
+#include "common/base/settings/config_syntax.h"
 
 #include <openssl/ssl.h>
 

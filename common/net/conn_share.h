@@ -11,7 +11,7 @@
 #define COMMON_NET_CONN_SHARE_H
 
 #include "common/base/heap.h"
-#include "common/base/login_throttle.h"
+#include "common/base/security/login_throttle.h"
 #include "common/net/conn.h"
 
 enum {

@@ -5,7 +5,7 @@
 #ifndef COMMON_NET_DIAL_H
 #define COMMON_NET_DIAL_H
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 #include "common/base/log.h"
 
 #include <uv.h>

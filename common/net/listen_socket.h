@@ -3,7 +3,7 @@
 #ifndef COMMON_NET_LISTEN_SOCKET_H
 #define COMMON_NET_LISTEN_SOCKET_H
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 
 /* Returns a non-blocking listening socket that the caller owns, or -1 and errno. *port is the bound
  * port. "::" accepts IPv4 too, and only IPv4 on a system without IPv6. Blocks to resolve a name. */

@@ -1,6 +1,6 @@
 #include "common/net/process_limits.h"
 
-#include "common/base/cgroup.h"
+#include "common/base/process/cgroup.h"
 
 #include <sys/resource.h>
 #include <uv.h>

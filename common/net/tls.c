@@ -1,6 +1,6 @@
 #include "common/net/tls.h"
 
-#include "common/base/system_trust.h"
+#include "common/base/security/system_trust.h"
 #include "common/net/cluster_key.h"
 #include "common/net/tls_certificate.h"
 

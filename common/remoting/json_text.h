@@ -2,7 +2,7 @@
 #ifndef COMMON_REMOTING_JSON_TEXT_H
 #define COMMON_REMOTING_JSON_TEXT_H
 
-#include "common/base/json_string.h"
+#include "common/base/json/json_string.h"
 
 /* Append a number. */
 void json_put_number(struct buf *out, int64_t value);

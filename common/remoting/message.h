@@ -8,7 +8,7 @@
 #define COMMON_REMOTING_MESSAGE_H
 
 #include "common/base/buf.h"
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 #include "common/base/status.h"
 
 enum {

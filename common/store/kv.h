@@ -10,7 +10,7 @@
 #define COMMON_STORE_KV_H
 
 #include "common/base/buf.h"
-#include "common/base/io_pacer.h"
+#include "common/base/process/io_pacer.h"
 #include "common/base/status.h"
 
 struct kv;

@@ -4,7 +4,7 @@
  * a batch is never in two of them: after a crash the store is as it was after some batch.
  * Write-once rows are a second family, which is never behind: RocksDB's own flushes are atomic over
  * both, and ours take that family first. */
-#include "common/base/descriptors.h"
+#include "common/base/process/descriptors.h"
 #include "common/store/info_log_place.h"
 #include "common/store/kv_internal.h"
 #include "common/store/kv_rocksdb_append.h"

@@ -2,8 +2,8 @@
 #ifndef COMMON_STORE_KV_ROCKSDB_PACE_H
 #define COMMON_STORE_KV_ROCKSDB_PACE_H
 
-#include "common/base/io_pacer.h"
 #include "common/base/list.h"
+#include "common/base/process/io_pacer.h"
 
 #include <sys/types.h>
 

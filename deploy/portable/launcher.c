@@ -36,7 +36,7 @@ int main(int argc, char **argv)
     snprintf(loader, sizeof loader, "%.*s/../lib/raftmq/loaders%s", directory, self, name);
     snprintf(program, sizeof program, "%.*s/../lib/raftmq/programs%s", directory, self, name);
 
-    // Pass the launcher's own path as argv[0]; common/base/program_path.c relies on that.
+    // Pass the launcher's own path as argv[0]; common/base/process/program_path.c relies on that.
     char *const first[] = {loader, library_option, libraries, name_option, self, program};
     const size_t count = sizeof first / sizeof *first;
     char **arguments = calloc(count + (size_t)argc + 1, sizeof *arguments);

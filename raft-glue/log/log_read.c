@@ -1,5 +1,5 @@
 /* Reading the segment log: by position without waiting, and loads for the thread pool. */
-#include "common/base/descriptors.h"
+#include "common/base/process/descriptors.h"
 #include "raft-glue/log/segment_log_internal.h"
 
 #include <stdlib.h>

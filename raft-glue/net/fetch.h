@@ -11,8 +11,8 @@
 #define RAFT_GLUE_NET_FETCH_H
 
 #include "common/base/clock.h"
-#include "common/base/io_pacer.h"
 #include "common/base/log.h"
+#include "common/base/process/io_pacer.h"
 #include "raft-glue/fetch_image.h"
 #include "raft-glue/net/fetch_client.h"
 #include "raft-glue/replica/replica.h"

@@ -8,7 +8,7 @@
 #ifndef RAFT_GLUE_REPLICA_REPLICA_H
 #define RAFT_GLUE_REPLICA_REPLICA_H
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 #include "common/base/limits.h"
 #include "raft-glue/replica/replica_ports.h"
 #include "raft-glue/replica_machine.h"

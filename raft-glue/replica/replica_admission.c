@@ -1,6 +1,6 @@
 #include "raft-glue/replica/replica_admission.h"
 
-#include "common/base/lineage.h"
+#include "common/base/cluster/lineage.h"
 #include "raft-glue/state/replica_configuration.h"
 
 #include <stdio.h>

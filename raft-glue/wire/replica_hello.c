@@ -1,7 +1,7 @@
 #include "raft-glue/wire/replica_hello.h"
 
+#include "common/base/cluster/lineage.h"
 #include "common/base/crc32c.h"
-#include "common/base/lineage.h"
 
 enum { HELLO_MAGIC = 0x68514D52, ANSWER_MAGIC = 0x61514D52 };              // "RMQh", "RMQa"
 enum { HELLO_SIZE_ANY = 16, FLAG_DRAINING = 1, FLAG_SHORT_OF_SPACE = 16 }; // Of any version.

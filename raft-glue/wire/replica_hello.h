@@ -36,7 +36,7 @@
 #define RAFT_GLUE_WIRE_REPLICA_HELLO_H
 
 #include "common/base/buf.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/base/name.h"
 #include "common/base/status.h"
 #include "common/remoting/message.h"
@@ -69,7 +69,7 @@ enum hello_answer {
     HELLO_ID_TAKEN = 13,   /* Another process with your id is running. */
 };
 
-/* What the sender's data belongs to (common/base/lineage.h). */
+/* What the sender's data belongs to (common/base/cluster/lineage.h). */
 struct hello_lineage {
     uint64_t id;
     uint64_t term; /* 0: nothing is stated. */

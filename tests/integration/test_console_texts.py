@@ -95,7 +95,7 @@ class Texts(unittest.TestCase):
                              {str(n) for n in range(key.count("{}"))}, key)
 
     def test_each_health_has_a_translation(self):
-        header = (CONSOLE.parents[2] / "common/base/health.h").read_text()
+        header = (CONSOLE.parents[2] / "common/base/cluster/health.h").read_text()
         words = set(re.findall(r'X\(\w+, "([^"]+)", NULL', header))
         self.assertGreater(len(words), 20)
         self.assertEqual(words - {key for key, _ in table("TERMS")}, set())

@@ -7,7 +7,7 @@
 #define TESTS_SUPPORT_BROKER_HARNESS_H
 
 #include "broker/core/broker.h"
-#include "common/base/credentials.h"
+#include "common/base/security/credentials.h"
 
 enum {
     HARNESS_REPLICAS_MAX = 3,

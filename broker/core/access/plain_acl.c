@@ -1,7 +1,7 @@
 #include "broker/core/access/plain_acl.h"
 
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/names.h"
 #include "common/remoting/security/yaml_nesting.h"
 

@@ -1,6 +1,6 @@
 #include "broker/core/access/resources.h"
 
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/body_heartbeat.h"

@@ -3,8 +3,8 @@
 #include "broker/core/access/entry_edit.h"
 #include "broker/core/access/policy.h"
 #include "broker/machine/items/users.h"
-#include "common/base/config_syntax.h"
 #include "common/base/min_max.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/body_json.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef BROKER_CORE_CHANNEL_STANDING_H
 #define BROKER_CORE_CHANNEL_STANDING_H
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 #include "common/base/status.h"
 
 struct broker;

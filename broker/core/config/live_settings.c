@@ -1,10 +1,10 @@
 #include "broker/core/config/live_settings.h"
 
 #include "broker/core/config/published_address.h"
-#include "common/base/config_syntax.h"
-#include "common/base/config_value.h"
 #include "common/base/decimal.h"
-#include "common/base/json_string.h"
+#include "common/base/json/json_string.h"
+#include "common/base/settings/config_syntax.h"
+#include "common/base/settings/config_value.h"
 
 #include <ctype.h>
 

@@ -1,9 +1,9 @@
 #include "broker/core/config/settings_addresses.h"
 
 #include "common/base/config.h"
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
-#include "common/base/nameserver_list.h"
+#include "common/base/settings/config_syntax.h"
+#include "common/base/settings/nameserver_list.h"
 #include "common/remoting/names.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "broker/core/config/settings_record.h"
 
+#include "common/base/cluster/feature_level.h"
 #include "common/base/config.h"
-#include "common/base/feature_level.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,9 +2,9 @@
 
 #include "broker/core/config/settings_addresses.h"
 #include "common/base/config.h"
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/base/scoped.h"
+#include "common/base/settings/config_syntax.h"
 
 #include <inttypes.h>
 #include <strings.h>

@@ -1,9 +1,9 @@
 #include "broker/core/config/settings_security.h"
 
 #include "common/base/config.h"
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/base/scoped.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/security/credentials_file.h"
 

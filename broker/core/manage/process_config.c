@@ -8,9 +8,9 @@
 #include "broker/core/replication/several.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/config.h"
-#include "common/base/config_syntax.h"
-#include "common/base/config_value.h"
 #include "common/base/scoped.h"
+#include "common/base/settings/config_syntax.h"
+#include "common/base/settings/config_value.h"
 #include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/extension.h"
 

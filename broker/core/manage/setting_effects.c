@@ -2,7 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/metadata/retention.h"
-#include "common/base/config_value.h"
+#include "common/base/settings/config_value.h"
 
 #include <inttypes.h>
 

@@ -6,7 +6,7 @@
 #include "broker/core/metadata/metadata_service.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/system_topics.h"
-#include "common/base/config_value.h"
+#include "common/base/settings/config_value.h"
 #include "common/remoting/names.h"
 
 /* Warns of a value so small that its unit may be a mistake. Release 0.3 stored such values without

@@ -5,8 +5,8 @@
 #include "broker/core/produce/send_home.h"
 #include "broker/core/replication/relay.h"
 #include "broker/machine/queues/idempotent_keys.h"
-#include "common/base/config_syntax.h"
 #include "common/base/crc32c.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/sends/idempotent.h"
 

@@ -5,7 +5,7 @@
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/several.h"
 #include "broker/machine/state/feature.h"
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/base/utf8.h"
 #include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/json_text.h"

@@ -3,8 +3,8 @@
 
 #include "broker/machine/operation.h"
 #include "common/base/bytes.h"
-#include "common/base/config_value.h"
 #include "common/base/decimal.h"
+#include "common/base/settings/config_value.h"
 
 #include <stdlib.h>
 

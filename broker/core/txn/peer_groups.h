@@ -7,7 +7,7 @@
 #define BROKER_CORE_TXN_PEER_GROUPS_H
 
 #include "broker/machine/transactions/claims.h"
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 #include "common/remoting/body_route.h"
 
 enum { PEER_OPERATION_SIZE_ABOUT = 32 + NAME_MAX_SIZE };

@@ -5,7 +5,7 @@
 #include "broker/core/txn/txn_service.h"
 #include "broker/machine/items/items.h"
 #include "broker/machine/state/feature.h"
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 

@@ -1,6 +1,6 @@
 #include "broker/grpc/format/transaction_token.h"
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/message.h"
 
 #include <inttypes.h>

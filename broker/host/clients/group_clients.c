@@ -1,7 +1,7 @@
 /* Connections of clients, and of replicas that forward. */
 #include "broker/core/channel/request_origin.h"
 #include "broker/host/group_internal.h"
-#include "common/base/descriptors.h"
+#include "common/base/process/descriptors.h"
 #include "common/net/moving_address.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include "broker/host/floating/floating_facts.h"
 #include "common/base/config.h"
 #include "common/base/file.h"
-#include "common/base/program_path.h"
+#include "common/base/process/program_path.h"
 #include "common/net/interfaces.h"
 #include "common/net/resolver.h"
 

@@ -1,7 +1,7 @@
 /* Faults of a running replica that an operator should know of: detection, log lines and status. */
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/slow_disk.h"
-#include "common/base/health.h"
+#include "common/base/cluster/health.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/names.h"
 

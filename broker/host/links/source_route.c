@@ -2,7 +2,7 @@
 
 #include "broker/core/config/settings_nameservers.h"
 #include "common/base/config.h"
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/net/tls.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include "broker/host/rules/group_readers.h"
 #include "broker/host/rules/group_spare.h"
 #include "broker/host/storage/loss_marks.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 
 #include <stdio.h>
 

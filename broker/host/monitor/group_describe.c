@@ -13,7 +13,7 @@
 #include "broker/machine/state/feature.h"
 #include "broker/machine/transactions/contradictions.h"
 #include "common/base/config.h"
-#include "common/base/process_memory.h"
+#include "common/base/process/process_memory.h"
 #include "common/remoting/json_text.h"
 
 #include <inttypes.h>

@@ -10,8 +10,8 @@
 #include "broker/machine/state/feature.h"
 #include "broker/machine/transactions/contradictions.h"
 #include "common/base/config.h"
-#include "common/base/descriptors.h"
 #include "common/base/min_max.h"
+#include "common/base/process/descriptors.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #include "broker/host/group_internal.h"
 
 #include "broker/machine/state/feature.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/base/limits.h"
 
 #include <inttypes.h>

@@ -5,7 +5,7 @@
 #ifndef BROKER_HOST_RECOVERY_GROUP_LINEAGE_H
 #define BROKER_HOST_RECOVERY_GROUP_LINEAGE_H
 
-#include "common/base/lineage.h"
+#include "common/base/cluster/lineage.h"
 
 #include <uv.h>
 

@@ -3,7 +3,7 @@
 #include "broker/host/group_internal.h"
 #include "broker/host/health/disk_fault.h"
 #include "broker/host/storage/closed_port.h"
-#include "common/base/health.h"
+#include "common/base/cluster/health.h"
 
 #include <inttypes.h>
 #include <sys/statvfs.h>

@@ -1,8 +1,8 @@
 #include "broker/host/rules/address_book.h"
 
 #include "broker/core/config/settings_addresses.h"
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/settings/config_syntax.h"
 
 #define NAMESERVER_WORD "nameserver"
 

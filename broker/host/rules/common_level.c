@@ -1,6 +1,6 @@
 #include "broker/host/rules/common_level.h"
 
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 
 struct tally {
     uint32_t level; /* The highest feature level that all connected members support. */

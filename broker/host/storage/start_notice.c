@@ -1,6 +1,6 @@
 #include "broker/host/storage/start_notice.h"
 
-#include "common/base/health.h"
+#include "common/base/cluster/health.h"
 #include "common/remoting/json_text.h"
 
 static void put_host(struct json_writer *json, const char *name, struct host host)

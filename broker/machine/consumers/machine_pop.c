@@ -6,7 +6,7 @@
  * message can do nothing. Places hang off their topic, so that they move with its queues. */
 #include "broker/machine/consumers/pop_spill.h"
 #include "broker/machine/runs/queue_history.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 
 /* Which of the offsets were popped before: those below, [0, *again). False if one is out of order,
  * not in the queue, not popped, or not due. */

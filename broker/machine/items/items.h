@@ -39,8 +39,8 @@ enum item_kind {
     ITEM_HOLDER = 'h', /* Another broker group has said that it holds a topic. */
     /* The usage that counts against a user's quota (broker/core/quota/tally.h). */
     ITEM_TALLY = 'q',
-    /* The stamp is the broker group's lineage id (common/base/lineage.h). From feature level 4
-     * on. */
+    /* The stamp is the broker group's lineage id (common/base/cluster/lineage.h). From feature
+     * level 4 on. */
     ITEM_LINEAGE = 'n',
     /* Marks queues whose offsets were given out again, as after a restore (fork.h). From feature
      * level 4 on. */
@@ -116,7 +116,8 @@ bool topic_has_item(struct slice topic);
 
 /* Returns the item or its tombstone, or NULL if the key has neither. */
 struct item *machine_item_find(const struct machine *machine, struct slice key);
-/* Returns the broker group's lineage id (common/base/lineage.h), or 0 if it has none yet. */
+/* Returns the broker group's lineage id (common/base/cluster/lineage.h), or 0 if it has none yet.
+ */
 static inline uint64_t machine_lineage_id(const struct machine *machine)
 {
     const struct item *item = machine_item_find(machine, slice_of(&(uint8_t){ITEM_LINEAGE}, 1));

@@ -2,7 +2,7 @@
 #include "broker/machine/items/items.h"
 #include "broker/machine/items/users.h"
 #include "broker/machine/operations/layout.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/base/name.h"
 #include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/attributes/lite_names.h"

@@ -3,7 +3,7 @@
 #ifndef BROKER_MACHINE_STATE_FEATURE_H
 #define BROKER_MACHINE_STATE_FEATURE_H
 
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 
 #include <stdint.h>
 

@@ -1,6 +1,6 @@
 #include "common/remoting/cluster/floating_list.h"
 
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/names.h"
 
 #include <arpa/inet.h>

@@ -3,7 +3,7 @@
 #ifndef COMMON_REMOTING_CLUSTER_FLOATING_LIST_H
 #define COMMON_REMOTING_CLUSTER_FLOATING_LIST_H
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 #include "common/base/name.h"
 
 /* All addresses must fit on one line of keepalived.conf, and into a floating_set. */

@@ -6,9 +6,9 @@
 #ifndef COMMON_REMOTING_CLUSTER_TOPOLOGY_H
 #define COMMON_REMOTING_CLUSTER_TOPOLOGY_H
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
+#include "common/base/cluster/lineage.h"
 #include "common/base/limits.h"
-#include "common/base/lineage.h"
 #include "common/base/name.h"
 #include "common/remoting/json_text.h"
 

@@ -1,6 +1,6 @@
 #include "common/remoting/diagnosis/bounds.h"
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 #include "common/base/map.h"
 #include "common/base/min_max.h"
 

@@ -3,7 +3,7 @@
 #ifndef COMMON_REMOTING_DIAGNOSIS_BOUNDS_H
 #define COMMON_REMOTING_DIAGNOSIS_BOUNDS_H
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 #include "common/remoting/json_text.h"
 
 /* In the response to a GET_BROKER_CLUSTER_INFO with FIELD_CALLERS: the text of bounds_put(). */

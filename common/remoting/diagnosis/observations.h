@@ -5,7 +5,7 @@
 #ifndef COMMON_REMOTING_DIAGNOSIS_OBSERVATIONS_H
 #define COMMON_REMOTING_DIAGNOSIS_OBSERVATIONS_H
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 #include "common/remoting/json_text.h"
 
 /* With this field, STATUS and GET_NAMESRV_CONFIG return a report. Older servers ignore it. */

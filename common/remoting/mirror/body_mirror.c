@@ -1,6 +1,6 @@
 #include "common/remoting/mirror/body_mirror.h"
 
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/mirror/mirror_protocol.h"
 

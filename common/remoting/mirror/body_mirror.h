@@ -3,8 +3,8 @@
 #ifndef COMMON_REMOTING_MIRROR_BODY_MIRROR_H
 #define COMMON_REMOTING_MIRROR_BODY_MIRROR_H
 
-#include "common/base/credentials.h"
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
+#include "common/base/security/credentials.h"
 #include "common/remoting/body.h"
 
 enum { MIRROR_NAMESERVERS_MAX = 8 };

@@ -1,8 +1,8 @@
 #include "common/remoting/mirror/last_commits.h"
 
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/base/map.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"

@@ -2,7 +2,7 @@
 #ifndef COMMON_REMOTING_SECURITY_AUDIT_H
 #define COMMON_REMOTING_SECURITY_AUDIT_H
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 #include "common/base/log.h"
 #include "common/remoting/command.h"
 

@@ -1,7 +1,7 @@
 #include "common/remoting/security/credentials_file.h"
 
-#include "common/base/config_syntax.h"
 #include "common/base/file.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/security/yaml_nesting.h"
 
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #ifndef COMMON_REMOTING_SECURITY_CREDENTIALS_FILE_H
 #define COMMON_REMOTING_SECURITY_CREDENTIALS_FILE_H
 
-#include "common/base/credentials.h"
+#include "common/base/security/credentials.h"
 
 /* Parses the text of a credentials file. After `=`, a value may be quoted and has no escapes.
  * Pure. */

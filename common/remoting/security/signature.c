@@ -1,6 +1,6 @@
 #include "common/remoting/security/signature.h"
 
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/codes.h"
 
 #include <ctype.h>

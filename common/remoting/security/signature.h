@@ -5,7 +5,7 @@
 #ifndef COMMON_REMOTING_SECURITY_SIGNATURE_H
 #define COMMON_REMOTING_SECURITY_SIGNATURE_H
 
-#include "common/base/credentials.h"
+#include "common/base/security/credentials.h"
 #include "common/remoting/command.h"
 
 #define FIELD_ACCESS_KEY "AccessKey"

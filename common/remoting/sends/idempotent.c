@@ -1,7 +1,7 @@
 #include "common/remoting/sends/idempotent.h"
 
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
+#include "common/base/settings/config_syntax.h"
 
 /* The string value after `member`. A plain search is safe: quotes within JSON values are escaped,
  * so only the member itself matches. */

@@ -1,8 +1,8 @@
 #include "tests/sim/cluster/sim_agent.h"
 
 #include "admin/agent/groups.h"
-#include "common/base/config_syntax.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/net/remote.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/response_status.h"

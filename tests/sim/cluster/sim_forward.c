@@ -1,7 +1,7 @@
 #include "tests/sim/cluster/sim_forward.h"
 
 #include "broker/core/broker.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "tests/sim/cluster/sim_bank.h"

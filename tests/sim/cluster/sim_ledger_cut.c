@@ -1,7 +1,7 @@
 /* What a CUT takes away, as the log alone decides it: looked up anew in all halves and queues,
  * where the machine counts and remembers. */
 #include "broker/machine/segments/relocation.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
 

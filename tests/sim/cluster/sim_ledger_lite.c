@@ -1,6 +1,6 @@
 /* Lite topics as the log alone decides them: each message has its own state in each group. */
 #include "broker/features/lite/state/lite_state.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/message.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"

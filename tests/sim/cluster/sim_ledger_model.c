@@ -1,7 +1,7 @@
 /* Queues and transactions as the log alone decides them, written without a look at the machine:
  * everything in memory, nothing forgotten. */
+#include "common/base/cluster/feature_level.h"
 #include "common/base/crc32c.h"
-#include "common/base/feature_level.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"

@@ -1,6 +1,6 @@
 /* Popped messages as the log alone decides them, and what poppers may be told of them. */
 #include "broker/machine/consumers/pops.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
 #include "tests/sim/os/sim_world.h"

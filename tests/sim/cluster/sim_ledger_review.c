@@ -1,8 +1,8 @@
 /* The ledger's model of feature level 4: which half messages are one, provisional rollbacks, and
  * the operations of operation_review.h. */
 #include "broker/machine/transactions/contradictions.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/base/decimal.h"
-#include "common/base/feature_level.h"
 #include "common/remoting/properties.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
 #include "tests/sim/os/sim_world.h"

@@ -1,6 +1,6 @@
 /* Serials as the log alone decides them. The model forgets no sender and no result. */
 #include "broker/machine/queues/senders.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
 
 #include <stdlib.h>

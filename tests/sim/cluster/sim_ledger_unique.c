@@ -1,6 +1,6 @@
 /* Messages sent again, as the log alone decides which they are: nothing is ever forgotten here, but
  * what is older than its window does not count. */
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"

@@ -2,7 +2,7 @@
 
 #include "broker/features/record/record.h"
 #include "broker/features/record/requests/cluster_service.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "tests/sim/cluster/sim_nodes.h"

@@ -1,6 +1,6 @@
 #include "tests/sim/cluster/sim_reuse.h"
 
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/message.h"
 #include "tests/sim/cluster/sim_ledger.h"

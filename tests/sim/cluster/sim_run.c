@@ -1,6 +1,6 @@
 #include "tests/sim/cluster/sim_run.h"
 
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "tests/sim/cluster/sim_atlas.h"
 #include "tests/sim/cluster/sim_audit.h"
 #include "tests/sim/cluster/sim_bank.h"

@@ -1,7 +1,7 @@
 /* Addresses: the forms that are accepted, their canonical text, and equality. */
 #include "tests/support/test.h"
 
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 #include "tests/support/test.h"
 
-#include "common/base/json_string.h"
+#include "common/base/json/json_string.h"
 
 static void text_stays_text(void **state)
 {

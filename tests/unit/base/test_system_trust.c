@@ -1,7 +1,7 @@
 /* system_trust: the CA bundle of each distribution is found. */
 #include "tests/support/test.h"
 
-#include "common/base/system_trust.h"
+#include "common/base/security/system_trust.h"
 
 #include <stdio.h>
 #include <sys/stat.h>

@@ -1,7 +1,7 @@
 /* route_table: registrations, leases, terms and what is answered. Time is a number here. */
 #include "tests/support/test.h"
 
-#include "common/base/lineage.h"
+#include "common/base/cluster/lineage.h"
 #include "nameserver/route_table.h"
 
 #include <stdio.h>

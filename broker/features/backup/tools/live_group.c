@@ -2,7 +2,7 @@
 
 #include "admin/format/output.h"
 #include "broker/features/backup/tools/routed_group.h"
-#include "common/base/lineage.h"
+#include "common/base/cluster/lineage.h"
 #include "common/net/tls_config.h"
 #include "raft-glue/net/fetch_client.h"
 

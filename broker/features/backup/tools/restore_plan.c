@@ -4,10 +4,10 @@
 #include "broker/features/backup/io/restore/restored_state.h"
 #include "broker/machine/items/items.h"
 #include "common/base/clock.h"
-#include "common/base/config_syntax.h"
+#include "common/base/cluster/lineage.h"
 #include "common/base/crc32c.h"
-#include "common/base/lineage.h"
 #include "common/base/scoped.h"
+#include "common/base/settings/config_syntax.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 #include "broker/features/backup/tools/routed_group.h"
 
 #include "admin/cluster/brokers.h"
-#include "admin/cluster/configured_tls.h"
+#include "admin/cluster/setup/configured_tls.h"
 #include "admin/format/output.h"
+#include "common/base/cluster/lineage.h"
 #include "common/base/config.h"
-#include "common/base/lineage.h"
 #include "common/remoting/extension.h"
 
 #include <string.h>

@@ -3,7 +3,7 @@
 #include "admin/format/time_text.h"
 #include "broker/host/storage/tree.h"
 #include "common/base/config.h"
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* Chooses the backups that a command reads. An archive may hold several clusters, and several
  * backups of one group, so the list is narrowed by --from, by the configuration and by the time. */
 #include "broker/features/backup/tools/source.h"
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 
 #include <stdlib.h>
 

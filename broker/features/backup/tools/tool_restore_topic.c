@@ -1,6 +1,6 @@
 /* Implements `raftmq restore topic`: it finds each broker group's part of the topic in the backups,
  * and then copies all parts into a new topic of a running cluster. */
-#include "admin/cluster/topic_places.h"
+#include "admin/cluster/metadata/topic_places.h"
 #include "broker/features/backup/tools/running_cluster.h"
 #include "broker/features/backup/tools/topic_refill.h"
 #include "broker/features/lite/state/lmq_feeds.h"

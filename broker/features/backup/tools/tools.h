@@ -1,8 +1,8 @@
-/* The commands of raftmq that read the archive (admin/commands/admin_backup.h). */
+/* The commands of raftmq that read the archive (admin/commands/backup/admin_backup.h). */
 #ifndef BROKER_FEATURES_BACKUP_TOOLS_TOOLS_H
 #define BROKER_FEATURES_BACKUP_TOOLS_TOOLS_H
 
-#include "admin/commands/admin_backup.h"
+#include "admin/commands/backup/admin_backup.h"
 
 archive_tool tool_list;
 archive_tool tool_verify;

@@ -2,7 +2,7 @@
  * group's leader, which applies them as REFILL or REFILL_LITE. */
 #include "broker/features/backup/tools/topic_refill.h"
 
-#include "admin/cluster/topic_places.h"
+#include "admin/cluster/metadata/topic_places.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/features/backup/tools/refill_plan.h"
 #include "broker/features/lite/state/lite_state.h"

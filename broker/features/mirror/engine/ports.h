@@ -4,7 +4,7 @@
 #define BROKER_FEATURES_MIRROR_ENGINE_PORTS_H
 
 #include "common/base/clock.h"
-#include "common/base/host.h"
+#include "common/base/cluster/host.h"
 #include "common/base/log.h"
 #include "common/remoting/command.h"
 

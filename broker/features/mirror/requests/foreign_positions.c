@@ -7,7 +7,7 @@
 #include "broker/features/mirror/state/mirror_state.h"
 #include "broker/machine/consumers/fork.h"
 #include "broker/machine/transactions/contradictions.h"
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/message.h"
 #include "common/remoting/mirror/body_mirror.h"
 #include "common/remoting/properties.h"

@@ -13,9 +13,9 @@
 #include "broker/features/tiering/requests/history_service.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/machine/state/feature.h"
-#include "common/base/config_syntax.h"
 #include "common/base/decimal.h"
 #include "common/base/scoped.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/response_status.h"
 

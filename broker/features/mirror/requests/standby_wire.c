@@ -1,6 +1,6 @@
 #include "broker/features/mirror/requests/standby_wire.h"
 
-#include "common/base/lineage.h"
+#include "common/base/cluster/lineage.h"
 
 enum follow_verdict follow_judge(const struct log_head *reader, const struct log_reach *log)
 {

@@ -8,7 +8,7 @@
 #include "broker/features/record/requests/record_sync.h"
 #include "broker/features/record/requests/succession.h"
 #include "broker/machine/state/feature.h"
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * it. */
 #include "broker/features/record/requests/driver_internal.h"
 #include "broker/features/record/requests/planner.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 
 static bool has_moves(const struct topology *topology, const struct topology_group *group)
 {

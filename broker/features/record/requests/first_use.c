@@ -3,7 +3,7 @@
 #include "broker/features/record/requests/record_keys.h"
 #include "broker/machine/hooks.h"
 #include "broker/machine/state/rows.h"
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/names.h"
 

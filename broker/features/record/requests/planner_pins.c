@@ -2,7 +2,7 @@
  * preferred leaders, so a pin moves no other group's leader, and removing it restores the
  * balance. */
 #include "broker/features/record/requests/planner_internal.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/cluster/group_intent.h"
 
 static struct topology_group *find_any_group(struct planning *planning)

@@ -1,7 +1,7 @@
 /* The thresholds of `raftmq doctor`. */
 #include "tests/support/test.h"
 
-#include "admin/cluster/shared_settings.h"
+#include "admin/cluster/health/shared_settings.h"
 #include "admin/findings/of_hosts.h"
 #include "common/base/buf.h"
 

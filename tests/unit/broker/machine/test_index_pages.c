@@ -5,7 +5,7 @@
 #include "broker/machine/queues/page_columns.h"
 #include "broker/machine/state/rows.h"
 #include "broker/machine/store_access.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/base/random.h"
 #include "common/store/kv_once.h"
 

@@ -2,7 +2,7 @@
 #include "tests/support/test.h"
 
 #include "broker/features/lite/state/lite_state.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/message.h"
 #include "tests/support/machine_driver.h"
 

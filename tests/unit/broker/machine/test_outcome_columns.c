@@ -3,7 +3,7 @@
 
 #include "broker/machine/queues/page_columns.h"
 #include "broker/machine/state/rows.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/base/random.h"
 
 #include <stdio.h>

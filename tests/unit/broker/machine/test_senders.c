@@ -1,6 +1,6 @@
 /* A serial is applied once, in its order, and doubt is never taken for "not stored". */
 #include "broker/machine/queues/senders.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "tests/support/machine_driver.h"
 #include "tests/support/test.h"
 

@@ -3,7 +3,7 @@
 #include "tests/support/test.h"
 
 #include "broker/machine/metadata/remains.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "tests/unit/broker/machine/state_samples.h"
 
 #define ORDERS "Orders"

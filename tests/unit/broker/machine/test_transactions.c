@@ -1,7 +1,7 @@
 /* Transactions: one outcome each, visible once. */
 #include "tests/support/machine_fixture.h"
 
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/base/random.h"
 
 #include <stdio.h>

@@ -4,9 +4,9 @@
 #include "broker/machine/items/items.h"
 #include "broker/machine/state/feature.h"
 #include "broker/machine/transactions/claims.h"
-#include "common/base/config_syntax.h"
-#include "common/base/lineage.h"
+#include "common/base/cluster/lineage.h"
 #include "common/base/scoped.h"
+#include "common/base/settings/config_syntax.h"
 
 #include <stdlib.h>
 

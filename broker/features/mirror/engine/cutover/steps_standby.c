@@ -1,7 +1,7 @@
 /* The steps of a standby's cut-over or promotion, from the operator's command until its members
  * take over their copies of the source's log (decision 0099). */
 #include "broker/features/mirror/engine/cutover/steps.h"
-#include "common/base/lineage.h"
+#include "common/base/cluster/lineage.h"
 #include "common/base/min_max.h"
 
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 #include "broker/features/record/requests/driver_internal.h"
 #include "broker/features/record/requests/placement.h"
 #include "broker/features/record/requests/planner.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/cluster/group_intent.h"
 #include "tests/support/test.h"
 

@@ -3,7 +3,7 @@
 
 #include "broker/features/record/requests/cluster_service.h"
 #include "broker/features/record/requests/item_exchange.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "tests/support/broker_expect.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 
 #include "broker/core/config/memory_budget.h"
 #include "broker/core/config/settings.h"
-#include "common/base/cgroup.h"
+#include "common/base/process/cgroup.h"
 #include "tests/support/temp_directory.h"
 
 #include <stdio.h>

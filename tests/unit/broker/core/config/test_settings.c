@@ -3,7 +3,7 @@
 
 #include "broker/core/config/settings.h"
 #include "broker/core/config/settings_rocketmq.h"
-#include "common/base/config_syntax.h"
+#include "common/base/settings/config_syntax.h"
 
 #include <stdio.h>
 #include <string.h>

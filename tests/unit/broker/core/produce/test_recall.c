@@ -4,7 +4,7 @@
 #include "broker/core/produce/recall_handle.h"
 #include "broker/core/produce/retry_signs.h"
 #include "common/base/base64url.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/extension.h"
 #include "tests/support/broker_harness.h"
 

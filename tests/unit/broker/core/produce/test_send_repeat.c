@@ -1,7 +1,7 @@
 /* A topic's window across the upgrade to feature level 4. */
 #include "tests/support/test.h"
 
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "tests/support/broker_expect.h"
 
 #define JAVA_KEY "UNIQ_KEY\001AC110002000118B4AAC28B6A0E1F000"

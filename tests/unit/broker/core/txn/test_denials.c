@@ -1,7 +1,7 @@
 /* An operator lists the transactions that check-backs rolled back, and resends them. */
 #include "broker/machine/store_access.h"
 #include "broker/machine/transactions/foreign_halves.h"
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "tests/support/test.h"

@@ -1,6 +1,6 @@
 #include "tests/unit/broker/core/txn/twin_fixture.h"
 
-#include "common/base/feature_level.h"
+#include "common/base/cluster/feature_level.h"
 #include "tests/support/test.h"
 
 #include <stdlib.h>

@@ -1,0 +1,199 @@
+#include "admin/cluster/messages/transactions.h"
+
+#include "admin/cluster/messages/lookup.h"
+#include "admin/format/output.h"
+#include "common/remoting/draft.h"
+#include "common/remoting/extension.h"
+
+enum { PAGE_SIZE = 200 };
+
+/* Adds the fields for display: the broker group, the id, and the age and next check as readable
+ * durations. */
+static void decorate(json_t *transaction, struct slice broker)
+{
+    json_object_set_new(transaction, "broker", json_slice(broker));
+    json_object_set_new(
+        transaction, "id",
+        json_sprintf("%.*s:%lld", SLICE_ARGS(broker),
+                     (long long)json_integer_value(json_object_get(transaction, "position"))));
+    json_t *age = json_object_get(transaction, "ageMs");
+    if (json_is_integer(age)) {
+        json_object_set_new(transaction, "age", json_duration(json_integer_value(age)));
+    }
+    json_t *next = json_object_get(transaction, "nextCheckInMs");
+    const char *state = json_string_value(json_object_get(transaction, "state"));
+    if (json_is_integer(next) && state != NULL && strcmp(state, "pending") == 0 &&
+        !json_is_true(json_object_get(transaction, "claiming"))) {
+        json_object_set_new(transaction, "next",
+                            json_integer_value(next) <= 0
+                                ? json_string("due")
+                                : json_duration(json_integer_value(next)));
+    }
+}
+
+/* Sends a request about transactions. Returns a new reference to the response's JSON object, or
+ * NULL. */
+static json_t *call(struct cli *cli, const struct broker_data *broker,
+                    const struct command *request, enum cli_exit *code)
+{
+    struct cli_reply reply = {0};
+    json_t *answer = NULL;
+    *code = ask_leader(cli, broker, request, &reply);
+    if (*code == CLI_OK && reply.command.body.size > 0) {
+        answer = json_parse(reply.command.body);
+        if (!json_is_object(answer)) {
+            *code = cli_nonsense(cli, broker->name);
+            json_decref(answer);
+            answer = NULL;
+        }
+    }
+    json_t *page = json_object_get(answer, "transactions");
+    for (size_t i = 0; cli->hides_messages && i < json_array_size(page); i++) {
+        // Keys are message content, which this user may not see.
+        json_object_del(json_array_get(page, i), "keys");
+    }
+    cli_reply_close(&reply);
+    return answer;
+}
+
+static bool is_selected(const struct txn_selection *selection, const json_t *transaction)
+{
+    const char *key = selection->key;
+    return (selection->topic == NULL ||
+            strcmp(json_member_word(transaction, "topic"), selection->topic) == 0) &&
+           json_member_number(transaction, "storedTime") >= selection->from_ms &&
+           (selection->before_ms == 0 ||
+            json_member_number(transaction, "storedTime") < selection->before_ms) &&
+           (key == NULL || strcmp(json_member_word(transaction, "transactionId"), key) == 0 ||
+            strcmp(json_member_word(transaction, "messageId"), key) == 0 ||
+            keys_contain(slice_text(json_member_word(transaction, "keys")), slice_text(key)));
+}
+
+/* Only for this state does the broker filter too, which spares it reading all their messages. */
+static void add_filters(struct draft *request, const struct txn_selection *selection)
+{
+    if (strcmp(selection->state, TXN_ROLLED_BACK_BY_CHECK) != 0) {
+        return;
+    }
+    if (selection->topic != NULL) {
+        draft_text(request, "topic", slice_text(selection->topic));
+    }
+    if (selection->before_ms != 0) {
+        draft_number(request, "storedBefore", selection->before_ms);
+    }
+    draft_number(request, "storedFrom", selection->from_ms);
+}
+
+enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
+                       const struct txn_selection *selection, json_t *rows)
+{
+    bool capped = false;
+    enum cli_exit code = CLI_OK;
+    json_int_t after = -1;
+    int64_t left = selection->max;
+    bool filtered = selection->topic != NULL || selection->key != NULL || selection->from_ms != 0 ||
+                    selection->before_ms != 0;
+    for (bool more = true; code == CLI_OK && more && left > 0;) {
+        struct draft request;
+        draft_init_json(&request, REQUEST_RAFTMQ_TXN_LIST, 1);
+        draft_text(&request, "state", slice_text(selection->state));
+        if (selection->producer_group != NULL) {
+            draft_text(&request, "producerGroup", slice_text(selection->producer_group));
+        }
+        draft_number(&request, "max", left < PAGE_SIZE && !filtered ? left : PAGE_SIZE);
+        add_filters(&request, selection);
+        if (after >= 0) {
+            draft_number(&request, "after", after);
+        }
+        json_t *answer = call(cli, broker, &request.command, &code);
+        json_t *page = json_object_get(answer, "transactions");
+        for (size_t i = 0; i < json_array_size(page); i++) {
+            json_t *transaction = json_array_get(page, i);
+            after = json_member_number(transaction, "position");
+            capped |= left == 0 && is_selected(selection, transaction);
+            if (left > 0 && is_selected(selection, transaction)) {
+                decorate(transaction, broker->name);
+                json_array_append(rows, transaction);
+                left--;
+            }
+        }
+        // The broker's own cursor also skips the transactions that it left out of the page.
+        json_int_t passed = json_member_number(answer, "after");
+        more = json_is_true(json_object_get(answer, "more")) &&
+               (json_array_size(page) > 0 || (passed > 0 && passed > after));
+        after = passed > after ? passed : after;
+        capped |= left == 0 && more;
+        json_decref(answer);
+    }
+    if (capped) {
+        output_mark_more(rows);
+        cli_fail(cli, CLI_OK, "%.*s has more transactions than the first %lld%s",
+                 SLICE_ARGS(broker->name), (long long)selection->max,
+                 cli_hint(cli, "; raise --max"));
+    }
+    return code;
+}
+
+enum cli_exit txn_read(struct cli *cli, const struct broker_data *broker, int64_t position,
+                       json_t **transaction)
+{
+    struct draft request;
+    enum cli_exit code;
+    draft_init_json(&request, REQUEST_RAFTMQ_TXN_SHOW, 1);
+    draft_number(&request, "position", position);
+    // The response is a list with one transaction.
+    json_t *answer = call(cli, broker, &request.command, &code);
+    json_t *found = json_array_get(json_object_get(answer, "transactions"), 0);
+    *transaction = json_is_object(found) ? json_incref(found) : NULL;
+    if (*transaction != NULL) {
+        decorate(found, broker->name);
+    } else if (code == CLI_OK) {
+        code = cli_nonsense(cli, broker->name);
+    }
+    json_decref(answer);
+    return code;
+}
+
+static json_t *outcome_of(const struct cli *cli, const struct broker_data *broker, int64_t position,
+                          const char *action, json_t *answer)
+{
+    bool hidden = json_is_true(json_object_get(answer, "claiming")) ||
+                  json_is_true(json_object_get(answer, "duplicate"));
+    const char *result = hidden                            ? json_member_word(answer, "why")
+                         : strcmp(action, "commit") == 0   ? "committed"
+                         : strcmp(action, "resend") == 0   ? "sent anew"
+                         : strcmp(action, "dismiss") == 0  ? "dismissed"
+                         : strcmp(action, "rollback") == 0 ? "rolled back"
+                         : cli->dry_run                    ? "checked anew"
+                                                           : "its checks begin anew";
+    json_t *outcome =
+        json_pack("{s:o, s:o}", "id",
+                  json_sprintf("%.*s:%lld", SLICE_ARGS(broker->name), (long long)position),
+                  "result", json_outcome(cli, result));
+    json_object_update(outcome, answer);
+    return outcome;
+}
+
+enum cli_exit txn_decide(struct cli *cli, const struct broker_data *broker, int64_t position,
+                         const char *action, bool force, json_t **outcome)
+{
+    struct draft request;
+    enum cli_exit code;
+    draft_init_json(&request, REQUEST_RAFTMQ_TXN_SETTLE, 1);
+    draft_number(&request, "position", position);
+    draft_text(&request, "action", slice_text(action));
+    if (force) {
+        draft_flag(&request, "force", true);
+    }
+    json_t *answer = call(cli, broker, &request.command, &code);
+    *outcome = code == CLI_OK ? outcome_of(cli, broker, position, action, answer) : NULL;
+    json_decref(answer);
+    // A broker rejects an unknown transaction and a decided one alike, so read it to tell which.
+    if (code == CLI_FAILED) {
+        struct cli quiet = *cli;
+        quiet.err = NULL;
+        code = txn_read(&quiet, broker, position, &answer) == CLI_NOT_FOUND ? CLI_NOT_FOUND : code;
+        json_decref(answer);
+    }
+    return code;
+}

@@ -1,0 +1,16 @@
+/* Feature levels name the operations and stored formats that a build can read. A broker group uses
+ * those of a level only after all its members have advertised it (docs/upgrade.md). */
+#ifndef COMMON_BASE_CLUSTER_FEATURE_LEVEL_H
+#define COMMON_BASE_CLUSTER_FEATURE_LEVEL_H
+
+enum {
+    FEATURE_LEVEL_1 = 1, /* The first release, which advertises no level. */
+    FEATURE_LEVEL_2 = 2,
+    FEATURE_LEVEL_3 = 3,
+    FEATURE_LEVEL_4 = 4,
+    FEATURE_LEVEL_5 = 5,
+    FEATURE_LEVEL_6 = 6,
+    FEATURE_LEVEL_SUPPORTED = FEATURE_LEVEL_6,
+};
+
+#endif
