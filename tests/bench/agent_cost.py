@@ -10,15 +10,12 @@ import argparse
 import re
 import statistics
 import subprocess
-import sys
 from json import loads
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
-
-from cluster import wait_for
-from local_agent import LocalAgent
-from written_cluster import WrittenCluster
+from tests.testkit.clients.local_agent import LocalAgent
+from tests.testkit.cluster import wait_for
+from tests.testkit.clusters.written import WrittenCluster
 
 
 def rate(cluster, nameservers, depth, seconds):

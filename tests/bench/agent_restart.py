@@ -9,21 +9,16 @@ all of them are consumed.
 
 import argparse
 import os
-import sys
 import time
 from functools import partial
-from pathlib import Path
 from types import SimpleNamespace
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / name)
-                for name in ("integration", "interop")]
-
-from agent import Agent, java
-from cluster import wait_for
-from local_agent import LocalAgent
-from remoting import send_fields
-from secured import Signed, secret_of
-from written_cluster import WrittenCluster
+from tests.integration.remoting import send_fields
+from tests.interop.agent import Agent, java
+from tests.testkit.clients.local_agent import LocalAgent
+from tests.testkit.cluster import wait_for
+from tests.testkit.clusters.secured import Signed, secret_of
+from tests.testkit.clusters.written import WrittenCluster
 
 QUEUES = 4
 GROUPS = ("broker-a", "broker-b", "broker-c")

@@ -9,17 +9,15 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import jars
-from systems import CLI, START_SECONDS, System, discard, topics
-from workloads import APACHE, CONSUMER_GROUP, DLEDGER, Kind, Workload
+from tests.bench import jars
+from tests.bench.systems import CLI, START_SECONDS, System, discard, topics
+from tests.bench.workloads import APACHE, CONSUMER_GROUP, DLEDGER, Kind, Workload
+from tests.integration.ports import port_run
+from tests.integration.remoting import Connection, send_fields
+from tests.interop import apache
+from tests.testkit.cluster import wait_for
+from tests.testkit.codes import Request
 
-# isort: split
-import apache
-from cluster import wait_for
-from ports import port_run
-from remoting import Connection, send_fields
-
-GET_ROUTE, SEND = 105, 310
 HEAP = "3g"  # Three brokers must leave room for their page cache.
 
 
@@ -134,8 +132,10 @@ class FullApache(apache.Apache):
     def accepts(self, topic: str) -> bool:
         """Whether the topic is routed, and a send gets all its acknowledgments."""
         with Connection(self.namesrv) as nameserver, Connection(f"127.0.0.1:{self.port}") as master:
-            return (nameserver.invoke(GET_ROUTE, {"topic": topic}, expect=None).code == 0
-                    and master.invoke(SEND, send_fields(topic, 0, {}), b"x", expect=None).code == 0)
+            return (nameserver.invoke(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": topic},
+                                      expect=None).code == 0
+                    and master.invoke(Request.SEND_MESSAGE_V2, send_fields(topic, 0, {}), b"x",
+                                      expect=None).code == 0)
 
 
 @contextlib.contextmanager

@@ -15,11 +15,11 @@ import json
 import os
 from collections.abc import Iterator
 
-import report
-from load import begin, result
-from archives import Minio
-from cluster import Cluster, wait_for
-from operations import wait_for_level
+from tests.bench import report
+from tests.bench.load import begin, result
+from tests.testkit.archive.archives import Minio
+from tests.testkit.clients.operations import wait_for_level
+from tests.testkit.cluster import Cluster, wait_for
 
 GROUP, TOPIC = "broker-a", "History"
 LOCAL = 128 * 1024 * 1024

@@ -16,15 +16,24 @@ import shutil
 import time
 from collections.abc import Callable, Iterator
 
-import report
-from load import begin, result
-from archives import Minio
-from backups import archive_of, config, send, start_nodes, tool, tool_json, wait_archived
-from cluster import Cluster, wait_for
-from operations import wait_for_level
-from s3_gateway import Gateway
+from tests.bench import report
+from tests.bench.load import begin, result
+from tests.testkit.archive.archives import Minio
+from tests.testkit.archive.backups import (
+    archive_of,
+    config,
+    send,
+    start_nodes,
+    tool,
+    tool_json,
+    wait_archived,
+)
+from tests.testkit.archive.s3_gateway import Gateway
+from tests.testkit.clients.operations import wait_for_level
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.sizes import MIB
 
-GROUP, MIB = "broker-a", 1024 * 1024
+GROUP = "broker-a"
 LOCAL = 128 * MIB
 
 

@@ -12,9 +12,9 @@ import glob
 import os
 import time
 
-import report
-from load import begin, resident_mb, result
-from cluster import Cluster
+from tests.bench import report
+from tests.bench.load import begin, resident_mb, result
+from tests.integration.cluster import Cluster
 
 TOPIC = "Backlog"
 BODY_SIZE = 100

@@ -28,7 +28,7 @@ add_library(raftmq_memory_counts MODULE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DI
 target_compile_definitions(raftmq_memory_counts PRIVATE _GNU_SOURCE)
 target_compile_options(raftmq_memory_counts PRIVATE -fno-builtin)
 
-# Also run by tests/integration/test_sizing.py.
+# Also run by tests/integration/storage/test_sizing.py.
 file(GLOB FLEET_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/fleet/*.c)
 add_executable(fleet_client ${FLEET_SOURCES} ${CMAKE_SOURCE_DIR}/admin/bench/histogram.c)
 target_compile_options(fleet_client PRIVATE ${RAFTMQ_WARNINGS})

@@ -12,9 +12,9 @@ import argparse
 import functools
 import os
 
-from load import begin, result
-from cluster import Cluster, wait_for
-from turns import Turns, compare
+from tests.bench.load import begin, result
+from tests.bench.turns import Turns, compare
+from tests.integration.cluster import Cluster, wait_for
 
 TURN_SECONDS = 2
 KINDS = {"": ("send", {}), "txn": ("txn", {}), "batch": ("send", {"batch": 32, "size": 100})}

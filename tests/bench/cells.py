@@ -8,15 +8,22 @@ import shutil
 import statistics
 from collections.abc import Callable
 
-import drivers
-import jars
-import machine
-from apache_system import rocketmq
-from kafka_system import kafka
-from results import BUSY_BEFORE_MAX, Cell
-from systems import System, raftmq
-from windows import STEADY_TOLERANCE, Load, Timing, Usage, Window, spread, warm_up
-from workloads import APACHE, APACHE_REPLICATED, DLEDGER, KAFKA, PACED_RATE, SINGLE, Kind, Workload
+from tests.bench import drivers, jars, machine
+from tests.bench.apache_system import rocketmq
+from tests.bench.kafka_system import kafka
+from tests.bench.results import BUSY_BEFORE_MAX, Cell
+from tests.bench.systems import System, raftmq
+from tests.bench.windows import STEADY_TOLERANCE, Load, Timing, Usage, Window, spread, warm_up
+from tests.bench.workloads import (
+    APACHE,
+    APACHE_REPLICATED,
+    DLEDGER,
+    KAFKA,
+    PACED_RATE,
+    SINGLE,
+    Kind,
+    Workload,
+)
 
 FREE_BYTES_MIN = 10 << 30
 QUIET_ATTEMPTS = 20

@@ -14,16 +14,19 @@ import statistics
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
-
-from checkpoints import commit_frames, connect_leaders, store_halves, wait_decided
-from secured import SecuredCluster
+from tests.testkit.clients.checkpoints import (
+    commit_frames,
+    connect_leaders,
+    store_halves,
+    wait_decided,
+)
+from tests.testkit.cluster import Cluster
+from tests.testkit.codes import Request
 
 
 def measure(count):
-    with SecuredCluster() as cluster, contextlib.ExitStack() as stack:
+    with Cluster(secured=True) as cluster, contextlib.ExitStack() as stack:
         cluster.wait_ready()
         cluster.create_topic("T", 1)
         connections = connect_leaders(cluster, stack)
@@ -35,7 +38,8 @@ def measure(count):
             list(pool.map(lambda connection, data: connection.send_raw(data), connections, frames))
         wait_decided(connections, 600)
         seconds = time.monotonic() - began
-        visible = sum(int(connection.invoke(30, {"topic": "T", "queueId": "0"}).fields["offset"])
+        visible = sum(int(connection.invoke(Request.GET_MAX_OFFSET,
+                                            {"topic": "T", "queueId": "0"}).fields["offset"])
                       for connection in connections)
     if visible != count:
         sys.exit(f"{visible} of {count} messages are visible")

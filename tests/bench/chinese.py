@@ -1,6 +1,6 @@
 """The headline's table in Chinese, model-written. Pure."""
 
-from tables import DISTURBED, NOTES, UNSETTLED, WITH_FAILURES
+from tests.bench.tables import DISTURBED, NOTES, UNSETTLED, WITH_FAILURES
 
 PHRASES = {
     "System": "系统",

@@ -21,19 +21,12 @@ import time
 from pathlib import Path
 from typing import Any
 
-RELEASE = Path(__file__).resolve().parents[2] / "build" / "release" / "bin"
-os.environ["RAFTMQ_BIN"] = str(RELEASE)  # The test helpers read it when they are imported.
-
-import cells
-import jars
-import machine
-import report
-import tables
-from pages import headline_pages, pages
-from results import Cell, Run, busy, faults, objections, outstanding
-from systems import BINARIES
-from windows import Timing, per_message
-from workloads import BASELINE, HEADLINE, RAFTMQ, SYSTEMS, WORKLOADS, Kind, Workload
+from tests.bench import RELEASE, cells, jars, machine, report, tables
+from tests.bench.pages import headline_pages, pages
+from tests.bench.results import Cell, Run, busy, faults, objections, outstanding
+from tests.bench.systems import BINARIES
+from tests.bench.windows import Timing, per_message
+from tests.bench.workloads import BASELINE, HEADLINE, RAFTMQ, SYSTEMS, WORKLOADS, Kind, Workload
 
 INSIDE = "RAFTMQ_BENCH_PREPARED"
 
@@ -81,6 +74,8 @@ def prepare(wanted: list[tuple[str, str]]) -> None:
     """Builds and downloads, and then runs this script again in a network namespace, because
     RocketMQ's replication and proxy ports listen on all interfaces."""
     output("cmake", "--preset", "release")
+    if Path(BINARIES).resolve() != RELEASE.resolve():
+        sys.exit("the results are those of this tree's release build; unset RAFTMQ_BIN")
     output("cmake", "--build", "--preset", "release", "--target", "programs", "raftmq_fault")
     for library in {library for name, system in wanted
                     for library in cells.libraries(WORKLOADS[name], system)}:
@@ -88,7 +83,8 @@ def prepare(wanted: list[tuple[str, str]]) -> None:
     if any(name != "lo" for _, name in socket.if_nameindex()):
         user = ["--map-root-user"] if os.geteuid() else []
         os.execvpe("unshare", ["unshare", "--net", *user, "sh", "-c",
-                               'ip link set lo up && exec "$@"', "sh", sys.executable, *sys.argv],
+                               'ip link set lo up && exec "$@"', "sh", sys.executable,
+                               *sys.orig_argv[1:]],
                    {**os.environ, INSIDE: "1"})
 
 

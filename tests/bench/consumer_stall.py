@@ -6,18 +6,12 @@
 The fault comes just after the consumer has fetched its route, which is the worst moment.
 """
 
-import os
 import signal
-import sys
 import time
 
-sys.path[:0] = [
-    os.path.join(os.path.dirname(__file__), "..", d) for d in ("integration", "interop")
-]
-
-from cluster import Cluster, wait_for  # noqa: E402
-from probes import probe, repeat_if_cold  # noqa: E402
-from remoting import send_fields  # noqa: E402
+from tests.integration.remoting import send_fields
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.stock.probes import probe, repeat_if_cold
 
 
 def deliver(cluster, client, body):

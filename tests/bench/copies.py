@@ -13,8 +13,8 @@ import shutil
 import statistics
 import time
 
-from load import begin, result
-from cluster import Cluster, wait_for
+from tests.bench.load import begin, result
+from tests.integration.cluster import Cluster, wait_for
 
 GIB = 1024 ** 3
 MIB = 1024 ** 2

@@ -13,15 +13,15 @@ import json
 import math
 import time
 
-import report
-from backlog import evict
-from load import begin, resident_mb, result
-from cluster import Cluster, wait_for
-from remoting import messages, pull
+from tests.bench import report
+from tests.bench.backlog import evict
+from tests.bench.load import begin, resident_mb, result
+from tests.integration.remoting import messages, pull
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.codes import Request
 
 BODY_SIZE = 100
 DAY_MS = 24 * 3600 * 1000
-GET_MAX_OFFSET = 30
 SETTINGS = {"timerMaxDelaySec": 366 * 24 * 3600, "cleanFileForciblyEnable": "false"}
 
 
@@ -73,7 +73,7 @@ def burst(cluster, topic, count, rate):
     with cluster.connect("broker-a") as connection:
         def fired():
             queue = {"topic": topic, "queueId": "0"}
-            return int(connection.invoke(GET_MAX_OFFSET, queue).fields["offset"])
+            return int(connection.invoke(Request.GET_MAX_OFFSET, queue).fields["offset"])
 
         wait_for("the burst", lambda: fired() >= count, 600)
         print(f"a burst of {count:,}", flush=True)

@@ -11,11 +11,11 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-import jars
-from small_cache import SmallCache
-from systems import CLI, START_SECONDS, System
-from windows import Load, merge
-from workloads import BACKLOG_TOPIC, PACKED_SIZE, PACKED_TOPIC, Kind, Workload
+from tests.bench import jars
+from tests.bench.small_cache import SmallCache
+from tests.bench.systems import CLI, START_SECONDS, System
+from tests.bench.windows import Load, merge
+from tests.bench.workloads import BACKLOG_TOPIC, PACKED_SIZE, PACKED_TOPIC, Kind, Workload
 
 UNTIL_KILLED = "--seconds=3600"
 MESSAGES_PER_PULL = 32

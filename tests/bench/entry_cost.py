@@ -16,13 +16,9 @@ import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-import compare
-import report
-import systems
-
-# isort: split
-from remoting import send_fields
-from secured import SecuredCluster
+from tests.bench import compare, report, systems
+from tests.integration.remoting import send_fields
+from tests.testkit.cluster import Cluster
 
 GROUP, TOPIC = "broker-a", "load"
 NODES = {"Leader": 1, "Follower": 2}
@@ -42,11 +38,11 @@ FLOOR = {"System calls": (7, 5), "Socket reads": (2, 1), "Socket writes": (2, 1)
 Counts = dict[str, dict[int, float]]  # {figure: {node: total}}
 
 
-class Wrapped(SecuredCluster):
+class Wrapped(Cluster):
     """`wrapper` returns the words before a node's command, given a file for its results."""
 
     def __init__(self, folder: str, wrapper: Callable[[Path], list[str]]) -> None:
-        super().__init__(len(NODES), 1, settings={"electionTimeoutMs": 3000})
+        super().__init__(len(NODES), 1, secured=True, settings={"electionTimeoutMs": 3000})
         self.broker_program = os.path.join(folder, "raftmq-broker")
         self.wrapper = wrapper
 

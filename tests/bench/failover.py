@@ -8,17 +8,11 @@ Runs the release build.
 """
 
 import argparse
-import os
 import statistics
-import sys
 import time
 
-ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
-os.environ.setdefault("RAFTMQ_BIN", os.path.join(ROOT, "build", "release", "bin"))
-sys.path.insert(0, os.path.join(ROOT, "tests", "integration"))
-
-from cluster import Cluster, wait_for  # noqa: E402
-from remoting import Connection, RemotingError, send_fields  # noqa: E402
+from tests.integration.cluster import Cluster, wait_for
+from tests.integration.remoting import Connection, RemotingError, send_fields
 
 
 def first_send_ms(cluster, survivors, since):

@@ -11,13 +11,10 @@ from a commit to its delivery. ">" marks a client that had not recovered when th
 
 import argparse
 import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "interop"))
-
-from failover_clients import CROWDED, GRPC, REMOTING
-from failover_run import run
-from failover_sites import FAULTS, SITES
+from tests.testkit.scenarios.failover_clients import CROWDED, GRPC, REMOTING
+from tests.testkit.scenarios.failover_run import run
+from tests.testkit.scenarios.failover_sites import FAULTS, SITES
 
 MEASURES = ("plain", "keyed", "transaction", "push", "orderly", "commit")
 

@@ -11,9 +11,9 @@ import socket
 import statistics
 import time
 
-from load import begin, processor_seconds, resident_mb, result, say
-from cluster import Cluster, NotInTime, wait_for
-from turns import compare
+from tests.bench.load import begin, processor_seconds, resident_mb, result, say
+from tests.bench.turns import compare
+from tests.integration.cluster import Cluster, NotInTime, wait_for
 
 QUEUE_TOPICS = 10  # Of a thousand queues each.
 TURN_SECONDS = 4

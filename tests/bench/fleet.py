@@ -18,19 +18,13 @@ import time
 import urllib.request
 from collections.abc import Callable, Iterator
 
-import apache_system
-import machine
-import report
-import systems
+from tests.bench import apache_system, machine, report, systems
+from tests.integration.ports import port_run
+from tests.integration.remoting import Connection
+from tests.testkit.clients.fleet_load import Fleet, Shape
+from tests.testkit.cluster import BINARIES, Cluster, NotInTime, wait_for
+from tests.testkit.codes import Request
 
-# isort: split
-from cluster import BINARIES, NotInTime, wait_for
-from fleet_load import Fleet, Shape
-from ports import port_run
-from remoting import Connection
-from secured import SecuredCluster
-
-CREATE_TOPICS, RUNTIME_INFO, CREATE_GROUPS = 18, 28, 225
 QUEUES = 12  # Of a topic, over all broker groups.
 PATIENCE_SECONDS = 180
 CALM_SECONDS = 10
@@ -52,16 +46,16 @@ def prepare(broker: Connection, shape: Shape, queues: int) -> None:
     groups = [f"service-{number:04}" for number in range(shape.groups)]
     topics = {f"%RETRY%{group}": 1 for group in groups} | {
         f"load-{number}": queues for number in range(shape.topics)}
-    broker.invoke(CREATE_GROUPS, {}, json.dumps(
+    broker.invoke(Request.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, {}, json.dumps(
         {"groupConfigList": [{"groupName": name} for name in groups]}).encode())
-    broker.invoke(CREATE_TOPICS, {}, json.dumps({"topicConfigList": [
+    broker.invoke(Request.UPDATE_AND_CREATE_TOPIC_LIST, {}, json.dumps({"topicConfigList": [
         {"topicName": name, "readQueueNums": count, "writeQueueNums": count, "perm": 6}
         for name, count in topics.items()]}).encode())
 
 
 @contextlib.contextmanager
 def raftmq(shape: Shape, binaries: str) -> Iterator[Site]:
-    cluster = SecuredCluster()
+    cluster = Cluster(secured=True)
     cluster.broker_program = f"{binaries}/raftmq-broker"
     cluster.node_settings = {node: {"httpPort": port_run(1)} for node in cluster.nodes}
     with cluster:
@@ -89,7 +83,7 @@ def apache(shape: Shape) -> Iterator[Site]:
 
         def log_bytes() -> int:
             with master() as connection:
-                table = json.loads(connection.invoke(RUNTIME_INFO).body)["table"]
+                table = json.loads(connection.invoke(Request.GET_BROKER_RUNTIME_INFO).body)["table"]
             return int(table["commitLogMaxOffset"])
 
         def restart_master() -> None:

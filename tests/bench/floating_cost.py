@@ -9,15 +9,11 @@ import contextlib
 import statistics
 import time
 
-import drivers
-import jars
-import systems
-from stock_turns import RESTING_RATE, interval
-from workloads import CONSUMER_GROUP, WORKLOADS
-
-# isort: split
-from failover_sites import SITES
-from network import Network
+from tests.bench import drivers, jars, systems
+from tests.bench.stock_turns import RESTING_RATE, interval
+from tests.bench.workloads import CONSUMER_GROUP, WORKLOADS
+from tests.testkit.hosts.network import Network
+from tests.testkit.scenarios.failover_sites import SITES
 
 ROUNDS, TURN_SECONDS, WARM_UP_SECONDS = 12, 2, 45
 WORKLOAD = WORKLOADS["stock"]

@@ -7,11 +7,9 @@ import re
 import statistics
 import urllib.request
 
-import compare
-import jars
-import report
-from stock_turns import Side
-from workloads import PACED_RATE, WORKLOADS
+from tests.bench import compare, jars, report
+from tests.bench.stock_turns import Side
+from tests.bench.workloads import PACED_RATE, WORKLOADS
 
 RATES = (50, PACED_RATE)
 SECONDS = 15

@@ -7,13 +7,11 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-import jars
-from systems import RETAINED_BYTES, START_SECONDS, System, discard
-from workloads import Workload
-
-# isort: split
-from cluster import wait_for
-from ports import port_run
+from tests.bench import jars
+from tests.bench.systems import RETAINED_BYTES, START_SECONDS, System, discard
+from tests.bench.workloads import Workload
+from tests.integration.ports import port_run
+from tests.testkit.cluster import wait_for
 
 CLUSTER_ID = "raftmqBenchmarkKafka0w"
 # Those of its bin/kafka-run-class.sh, with three times the default heap.

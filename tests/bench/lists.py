@@ -11,33 +11,32 @@ import statistics
 import sys
 import time
 from collections.abc import Callable
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
-
-from operations import call
-from secured import secret_of
-from web import SecuredWebCluster, commit_offset
+from tests.testkit.clients.operations import call
+from tests.testkit.cluster import Cluster
+from tests.testkit.clusters.secured import secret_of
+from tests.testkit.clusters.web import commit_offset
+from tests.testkit.codes import Request
 
 BATCH = 200
 QUEUES = 8
 WRITERS = 8  # Connections per broker group, so that offsets share their fsyncs.
 
 
-def create(cluster: SecuredWebCluster, name: str, topics: int, groups: int) -> None:
+def create(cluster: Cluster, name: str, topics: int, groups: int) -> None:
     with cluster.open(cluster.address(cluster.wait_leader(name), name), 120) as broker:
         for first in range(0, topics, BATCH):
-            call(broker, "UPDATE_AND_CREATE_TOPIC_LIST", {"topicConfigList": [
+            call(broker, Request.UPDATE_AND_CREATE_TOPIC_LIST, {"topicConfigList": [
                 {"topicName": f"topic-{number:05}", "readQueueNums": QUEUES,
                  "writeQueueNums": QUEUES, "perm": 6}
                 for number in range(first, min(topics, first + BATCH))]})
         for first in range(0, groups, BATCH):
-            call(broker, "UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST", {"groupConfigList": [
+            call(broker, Request.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, {"groupConfigList": [
                 {"groupName": f"group-{number:05}"}
                 for number in range(first, min(groups, first + BATCH))]})
 
 
-def consume(cluster: SecuredWebCluster, name: str, topics: range, groups: int) -> None:
+def consume(cluster: Cluster, name: str, topics: range, groups: int) -> None:
     """Each topic gets a consumer group with an offset."""
     with cluster.open(cluster.address(cluster.wait_leader(name), name), 120) as broker:
         for number in topics:
@@ -55,7 +54,7 @@ def measure(title: str, rounds: int, expected: int, count_rows: Callable[[], int
     print(f"{title}: {statistics.median(seconds):.2f} s ({min(seconds):.2f} to {max(seconds):.2f})")
 
 
-def measure_lists(cluster: SecuredWebCluster, noun: str, count: int, rounds: int) -> None:
+def measure_lists(cluster: Cluster, noun: str, count: int, rounds: int) -> None:
     token = base64.b64encode(f"admin:{secret_of('admin')}".encode()).decode()
     headers = {"Authorization": f"Basic {token}"}
     measure(f"{noun} list", rounds, count, lambda: cluster.cli(noun, "list").count(f"\n{noun}-"))
@@ -71,7 +70,7 @@ def main() -> None:
     parser.add_argument("--groups", type=int, default=5000)
     parser.add_argument("--rounds", type=int, default=5)
     options = parser.parse_args()
-    with SecuredWebCluster(settings={"electionTimeoutMs": 5000}) as cluster:
+    with Cluster(secured=True, http=True, settings={"electionTimeoutMs": 5000}) as cluster:
         cluster.wait_ready(60)
         names = cluster.group_names
         for name in names:

@@ -11,17 +11,19 @@ import json
 import sys
 import time
 
-import report
-from load import resident_mb
-from cluster import Cluster, wait_for
-from remoting import encode, send_fields
+from tests.bench import report
+from tests.bench.load import resident_mb
+from tests.integration.remoting import encode, send_fields
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.codes import Request
 
-TOPIC, BROKER, SEND, LIST, WINDOW = "Chats", "broker-a", 310, 7193, 2000
+TOPIC, BROKER, WINDOW = "Chats", "broker-a", 2000
 
 
 def fill(cluster, count):
     with cluster.open(cluster.address(1, BROKER), timeout=120) as connection:
-        model = encode(SEND, send_fields(TOPIC, 0, {"__LITE_TOPIC": "@" * 16}), bytes(100))
+        model = encode(Request.SEND_MESSAGE_V2, send_fields(TOPIC, 0, {"__LITE_TOPIC": "@" * 16}),
+                       bytes(100))
         for first in range(0, count, WINDOW):
             numbers = range(first, min(first + WINDOW, count))
             # Names in no order, as ids of chats are.
@@ -34,7 +36,8 @@ def fill(cluster, count):
 
 def count_of(cluster):
     with cluster.open(cluster.address(1, BROKER), timeout=120) as connection:
-        return json.loads(connection.invoke(LIST, {"topic": TOPIC, "max": "1"}).body)["count"]
+        return json.loads(connection.invoke(Request.RAFTMQ_LITE_LIST,
+                                            {"topic": TOPIC, "max": "1"}).body)["count"]
 
 
 def measure(cluster, count):

@@ -4,13 +4,8 @@ import json
 import os
 import re
 import subprocess
-import sys
 
-ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
-os.environ.setdefault("RAFTMQ_BIN", os.path.join(ROOT, "build", "release", "bin"))
-sys.path.insert(0, os.path.join(ROOT, "tests", "integration"))
-
-from cluster import BINARIES  # noqa: E402
+from tests.integration.cluster import BINARIES
 
 
 def resident_mb(cluster, node):

@@ -13,12 +13,12 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from windows import Usage
+from tests.bench.windows import Usage
+from tests.testkit.sizes import MIB
 
 TICKS = os.sysconf("SC_CLK_TCK")
 PF_KTHREAD = 0x00200000
 SYS_PROCESS_MADVISE, MADV_PAGEOUT = 440, 21
-MIB = 1 << 20
 PROBE_BYTES = 256 * MIB
 
 

@@ -14,43 +14,45 @@ import statistics
 import threading
 import time
 
-import report
-from apache_system import FullApache
-from load import begin, result
-
-# isort: split
-from apache import BROKER
-from cluster import Cluster, wait_for
-from mirroring import Mirror, send
-from remoting import Connection
-from secured import Signed
+from tests.bench import report
+from tests.bench.apache_system import FullApache
+from tests.bench.load import begin, result
+from tests.integration.remoting import Connection
+from tests.interop.apache import BROKER
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.clusters.secured import Signed
+from tests.testkit.codes import Request
+from tests.testkit.mirrors.mirroring import Mirror, send
 
 TOPIC, LIVE = "backlog", "live"
 
 
 def create_topic(source, topic, queues):
     with Connection(master_of(source), 30) as connection:
-        connection.invoke(17, {
+        connection.invoke(Request.UPDATE_AND_CREATE_TOPIC, {
             "topic": topic, "defaultTopic": "TBW102", "readQueueNums": str(queues),
             "writeQueueNums": str(queues), "perm": "6", "topicFilterType": "SINGLE_TAG",
             "order": "false"})
 
     def routed():
         with Connection(source.namesrv) as connection:
-            return connection.invoke(105, {"topic": topic}, expect=None).code == 0
+            return connection.invoke(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": topic},
+                                     expect=None).code == 0
 
     wait_for(f"a route to {topic}", routed)
 
 
 def master_of(source):
     with Connection(source.namesrv) as connection:
-        return re.search(r'[{,]"?0"?:"([^"]+)"', connection.invoke(106).body.decode())[1]
+        return re.search(r'[{,]"?0"?:"([^"]+)"',
+                         connection.invoke(Request.GET_BROKER_CLUSTER_INFO).body.decode())[1]
 
 
 def stored(source, queues):
     with Connection(master_of(source), 30) as connection:
-        return sum(int(connection.invoke(30, {"topic": TOPIC, "queueId": str(queue)})
-                       .fields["offset"]) for queue in range(queues))
+        return sum(
+            int(connection.invoke(Request.GET_MAX_OFFSET, {"topic": TOPIC, "queueId": str(queue)})
+                .fields["offset"]) for queue in range(queues))
 
 
 def copy_rate(mirror, source, count):

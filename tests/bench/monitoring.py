@@ -9,19 +9,16 @@ import argparse
 import contextlib
 import os
 import statistics
-import sys
 import threading
 import time
 
-from load import ROOT, begin, processor_seconds, result
-
-sys.path.insert(0, os.path.join(ROOT, "tests", "interop"))
-
-from browser import chromium
-from operations import call
-from remoting import encode, send_fields
-from turns import compare, spread
-from web import WebCluster
+from tests.bench.load import begin, processor_seconds, result
+from tests.bench.turns import compare, spread
+from tests.integration.remoting import encode, send_fields
+from tests.testkit.clients.browser import chromium
+from tests.testkit.clients.operations import call
+from tests.testkit.cluster import Cluster
+from tests.testkit.codes import Request
 
 BATCH = 500
 TURN_SECONDS = 2
@@ -38,16 +35,17 @@ def populate(cluster, count):
         with cluster.open(cluster.address(cluster.wait_leader(group), group), 60) as broker:
             for first in range(0, count, BATCH):
                 names = [f"topic-{n:05}" for n in range(first, min(count, first + BATCH))]
-                call(broker, 18, {"topicConfigList": [
+                call(broker, Request.UPDATE_AND_CREATE_TOPIC_LIST, {"topicConfigList": [
                     {"topicName": name, "readQueueNums": 8, "writeQueueNums": 8, "perm": 6}
                     for name in names]})
-                call(broker, 225, {"groupConfigList": [
+                call(broker, Request.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, {"groupConfigList": [
                     {"groupName": f"of-{name[:-1]}"} for name in names[::10]]})
                 for name in names:
                     offset = {"consumerGroup": f"of-{name[:-1]}", "topic": name, "queueId": "0",
                               "commitOffset": "0"}
-                    broker.send_raw(encode(310, send_fields(name, 0, {}), b"body")
-                                    + encode(15, offset))
+                    broker.send_raw(encode(Request.SEND_MESSAGE_V2, send_fields(name, 0, {}),
+                                           b"body")
+                                    + encode(Request.UPDATE_CONSUMER_OFFSET, offset))
                 assert all(broker.receive().code == 0 for _ in range(2 * len(names)))
     cluster.wait_metric("rocketmq_consumer_lag_messages", 3 * count)
 
@@ -110,8 +108,8 @@ def main():
     parser.add_argument("--series", type=int, default=1000, help="metricsSeriesMax")
     parser.add_argument("--turns", type=int, default=12, help="0: only time the scrape")
     options = parser.parse_args()
-    with WebCluster(settings={"metricsSeriesMax": options.series, "logSizeMax": "256MiB",
-                              "electionTimeoutMs": 1000}) as cluster:
+    with Cluster(http=True, settings={"metricsSeriesMax": options.series, "logSizeMax": "256MiB",
+                                      "electionTimeoutMs": 1000}) as cluster:
         cluster.wait_ready()
         populate(cluster, options.topics)
         timed(cluster, f"scrape of {len(cluster.http(1, '/metrics').text):,} bytes",

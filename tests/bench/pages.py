@@ -1,10 +1,8 @@
 """Which table of a run stands where in the docs. Pure."""
 
-import chinese
-import stock_tables
-import tables
-from report import PERFORMANCE
-from results import Run
+from tests.bench import chinese, stock_tables, tables
+from tests.bench.report import PERFORMANCE
+from tests.bench.results import Run
 
 
 def headline_pages(run: Run) -> dict[str, dict[str, str]]:

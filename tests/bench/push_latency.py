@@ -8,17 +8,10 @@ Needs what `tests/run interop` fetches (build/interop) and, for raftmq, the rele
 """
 
 import argparse
-import os
-import sys
 
-ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
-os.environ.setdefault("RAFTMQ_BIN", os.path.join(ROOT, "build", "release", "bin"))
-os.environ.setdefault("RAFTMQ_INTEROP", os.path.join(ROOT, "build", "interop"))
-sys.path[:0] = [os.path.join(ROOT, "tests", "integration"), os.path.join(ROOT, "tests", "interop")]
-
-from agent import java  # noqa: E402
-from apache import Apache  # noqa: E402
-from cluster import Cluster  # noqa: E402
+from tests.integration.cluster import Cluster
+from tests.interop.agent import java
+from tests.interop.apache import Apache
 
 
 def measure(options, cluster):

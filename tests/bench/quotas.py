@@ -9,24 +9,21 @@ import concurrent.futures
 import json
 import statistics
 import sys
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
-
-from secured import SecuredCluster
+from tests.testkit.cluster import Cluster
 
 STEADY_RATE = 1000  # Messages a second.
 LEAD_SECONDS = 2  # The flood spends its first second's credit before anything is measured.
 
 
-def bench(cluster: SecuredCluster, user: str, *options: str) -> dict[str, Any]:
+def bench(cluster: Cluster, user: str, *options: str) -> dict[str, Any]:
     result: dict[str, Any] = json.loads(cluster.cli(
         "bench", "send", f"--topic={user}", *options, "-ojson", user=user, expect=None))
     return result
 
 
-def steady_p99_ms(cluster: SecuredCluster, seconds: int) -> float:
+def steady_p99_ms(cluster: Cluster, seconds: int) -> float:
     result = bench(cluster, "steady", f"--rate={STEADY_RATE}", "--connections=1",
                    f"--seconds={seconds}", f"--warmup={LEAD_SECONDS}")
     if result["failed"] > 0:
@@ -34,7 +31,7 @@ def steady_p99_ms(cluster: SecuredCluster, seconds: int) -> float:
     return float(result["latencyMs"]["p99"])
 
 
-def beside_flood(cluster: SecuredCluster, seconds: int) -> tuple[float, float]:
+def beside_flood(cluster: Cluster, seconds: int) -> tuple[float, float]:
     """The well-behaved producer's p99, and the flood's stored messages a second."""
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         flood = pool.submit(bench, cluster, "flood", f"--seconds={seconds}",
@@ -55,7 +52,7 @@ def main() -> None:
     alone: list[float] = []
     beside: list[float] = []
     rates: list[float] = []
-    with SecuredCluster(settings={"electionTimeoutMs": 1000}) as cluster:
+    with Cluster(secured=True, settings={"electionTimeoutMs": 1000}) as cluster:
         cluster.wait_ready()
         cluster.wait_spread()
         for user in ("steady", "flood"):

@@ -10,12 +10,11 @@ import argparse
 import os
 import time
 
-import load  # noqa: F401  It selects the release build and finds the test helpers.
-import report
-from cluster import Cluster, wait_for
-from operations import call, heartbeat
+from tests.bench import report
+from tests.testkit.clients.operations import call, heartbeat
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.codes import Request
 
-CREATE_TOPICS, ROUTE = 18, 105
 BATCH = 500
 
 
@@ -31,7 +30,7 @@ def await_route(nameserver, topic):
     deadline = time.monotonic() + 120
     while time.monotonic() < deadline:
         began = time.monotonic()
-        found = call(nameserver, ROUTE, expect=None, topic=topic).code == 0
+        found = call(nameserver, Request.GET_ROUTEINFO_BY_TOPIC, expect=None, topic=topic).code == 0
         slowest = max(slowest, time.monotonic() - began)
         if found:
             return slowest * 1000
@@ -43,7 +42,7 @@ def measure(cluster, topics, groups):
     process = cluster.processes["nameserver-0"]
     with cluster.connect("broker-a") as broker, cluster.open(cluster.namesrv, 60) as nameserver:
         for first in range(0, topics, BATCH):
-            call(broker, CREATE_TOPICS, {"topicConfigList": [
+            call(broker, Request.UPDATE_AND_CREATE_TOPIC_LIST, {"topicConfigList": [
                 {"topicName": f"topic-{n}", "readQueueNums": 1, "writeQueueNums": 1, "perm": 6}
                 for n in range(first, min(first + BATCH, topics))]})
         await_route(nameserver, f"topic-{topics - 1}")

@@ -5,7 +5,8 @@ import statistics
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from tests.testkit.paths import ROOT
+
 PERFORMANCE = "docs/reference/performance.md"
 
 

@@ -5,8 +5,8 @@ import json
 from pathlib import Path
 from typing import Any
 
-from windows import Load, Timing, Usage, Window, per_second
-from workloads import BASELINE, HEADLINE, RAFTMQ, WORKLOADS
+from tests.bench.windows import Load, Timing, Usage, Window, per_second
+from tests.bench.workloads import BASELINE, HEADLINE, RAFTMQ, WORKLOADS
 
 # Shares of all cores.
 BUSY_BEFORE_MAX = 0.10

@@ -12,9 +12,10 @@ import threading
 from collections.abc import Collection
 from pathlib import Path
 
-import machine
+from tests.bench import machine
+from tests.testkit.sizes import MIB
 
-CHUNK = 4 * machine.MIB
+CHUNK = 4 * MIB
 KEPT_CHUNKS = 64
 PERIOD_SECONDS = 0.02
 LIBC = ctypes.CDLL(None, use_errno=True)

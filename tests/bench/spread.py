@@ -11,10 +11,10 @@ import collections
 import os
 import statistics
 
-import load  # noqa: F401  It selects the release build and finds the test helpers.
-import report
-from cluster import wait_for
-from written_cluster import WrittenCluster
+from tests.bench import report
+from tests.testkit.cluster import wait_for
+from tests.testkit.clusters.written import WrittenCluster
+from tests.testkit.codes import Request
 
 
 def cpu_seconds(cluster, node):
@@ -42,7 +42,8 @@ def measure(nodes, rate, seconds):
             {status["leaderId"] for status in replicas(cluster)}), 120)
         cluster.cli("topic", "create", "Load")
         wait_for("its route", lambda: len(
-            cluster.ask_nameserver(105, topic="Load")["queueDatas"]) == nodes)
+            cluster.ask_nameserver(Request.GET_ROUTEINFO_BY_TOPIC,
+                                   topic="Load")["queueDatas"]) == nodes)
         sizes = stored(cluster)
         times = {node: cpu_seconds(cluster, node) for node in cluster.founders}
         cluster.cli("bench", "send", "-T", "Load", "-r", rate, "-s", seconds, "-w", 0, "-c", 1)

@@ -2,11 +2,11 @@
 
 from collections.abc import Callable, Iterator
 
-from report import markdown, number
-from results import Cell, Run
-from tables import ABSENT, cores, marks, median, noted, p99, setting
-from windows import Load, Usage, per_message, spread
-from workloads import (
+from tests.bench.report import markdown, number
+from tests.bench.results import Cell, Run
+from tests.bench.tables import ABSENT, cores, marks, median, noted, p99, setting
+from tests.bench.windows import Load, Usage, per_message, spread
+from tests.bench.workloads import (
     APACHE,
     APACHE_REPLICATED,
     DLEDGER,

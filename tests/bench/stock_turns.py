@@ -20,14 +20,9 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
-import compare
-import drivers
-import jars
-import machine
-import report
-import systems
-from windows import Load, Window, per_message
-from workloads import PACED_RATE, WORKLOADS, Kind, Workload
+from tests.bench import compare, drivers, jars, machine, report, systems
+from tests.bench.windows import Load, Window, per_message
+from tests.bench.workloads import PACED_RATE, WORKLOADS, Kind, Workload
 
 ROUNDS, PACED_ROUNDS = 100, 6
 TURN_SECONDS = 3

@@ -11,15 +11,11 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from load import ROOT
-from workloads import BACKLOG_TOPIC, CONSUMER_GROUP, PACKED_TOPIC, Kind, Workload
-
-sys.path += [os.path.join(ROOT, "tests", name) for name in ("interop", "faults")]
-
-from cluster import BINARIES, Cluster, has_record, wait_for
-from ports import port_run
-from secured import SecuredCluster
-from world import World
+from tests.bench.workloads import BACKLOG_TOPIC, CONSUMER_GROUP, PACKED_TOPIC, Kind, Workload
+from tests.faults.world import World
+from tests.integration.ports import port_run
+from tests.testkit.cluster import BINARIES, Cluster, has_record, wait_for
+from tests.testkit.paths import ROOT
 
 CLI = os.path.join(BINARIES, "raftmq")
 RETAINED_BYTES = 4 << 30  # By each node, so that no cell fills the disk.
@@ -84,8 +80,7 @@ def discard(directory: str, processes: list[subprocess.Popen[bytes]], failed: bo
 
 def configure(workload: Workload, nodes: int, binaries: str) -> Cluster:
     groups = [f"broker-{number:02}" for number in range(workload.groups)]
-    cluster = Distant() if workload.distant else (
-        SecuredCluster if workload.secured else Cluster)(nodes, groups)
+    cluster = Distant() if workload.distant else Cluster(nodes, groups, secured=workload.secured)
     cluster.broker_program = os.path.join(binaries, "raftmq-broker")
     if workload.kind is not Kind.IDLE and not workload.kind.stock:
         cluster.settings["logSizeMax"] = RETAINED_BYTES // workload.groups

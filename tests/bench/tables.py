@@ -3,11 +3,21 @@
 import statistics
 from collections.abc import Callable, Iterator
 
-import jars
-from report import markdown, number
-from results import Cell, Run
-from windows import Load, Timing, Window, per_message, per_second, spread
-from workloads import APACHE, BASELINE, DLEDGER, KAFKA, RAFTMQ, SYSTEMS, WORKLOADS, Kind, Workload
+from tests.bench import jars
+from tests.bench.report import markdown, number
+from tests.bench.results import Cell, Run
+from tests.bench.windows import Load, Timing, Window, per_message, per_second, spread
+from tests.bench.workloads import (
+    APACHE,
+    BASELINE,
+    DLEDGER,
+    KAFKA,
+    RAFTMQ,
+    SYSTEMS,
+    WORKLOADS,
+    Kind,
+    Workload,
+)
 
 UNSETTLED, WITH_FAILURES, DISTURBED, ABSENT = "†", "‡", "§", "–"
 NOTES = {UNSETTLED: "The load did not settle within the warm-up.",

@@ -4,7 +4,7 @@ stands still, lest its background work slows the other."""
 import signal
 import statistics
 
-from cluster import wait_for
+from tests.integration.cluster import wait_for
 
 
 class Turns:

@@ -2,10 +2,10 @@
 
 import collections
 
-from cluster import wait_for
-from history import COMMIT, digest
-from remoting import Connection, read_queue
-from workload import CONSUMER, PAID, PLAIN, QUEUES
+from tests.faults.history import COMMIT, digest
+from tests.faults.workload import CONSUMER, PAID, PLAIN, QUEUES
+from tests.integration.cluster import wait_for
+from tests.integration.remoting import Connection, read_queue
 
 QUERY_NOT_FOUND = 22
 

@@ -7,12 +7,10 @@ import shutil
 import threading
 import time
 
-import checks
-import damage
-from cluster import NotInTime, wait_for
-from remoting import pull, send_fields
-from workload import PLAIN
-
+from tests.faults import checks, damage
+from tests.faults.workload import PLAIN
+from tests.integration.cluster import NotInTime, wait_for
+from tests.integration.remoting import pull, send_fields
 
 LARGE = 3 * 1024 * 1024
 FILL_MAX = 256 * 1024 * 1024  # A segment and a spare one, and half as much again.

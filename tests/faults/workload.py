@@ -11,8 +11,15 @@ import socket
 import threading
 import time
 
-from history import COMMIT, ROLLBACK
-from remoting import RESPONSE, Connection, message_position, messages, pull, send_fields
+from tests.faults.history import COMMIT, ROLLBACK
+from tests.integration.remoting import (
+    RESPONSE,
+    Connection,
+    message_position,
+    messages,
+    pull,
+    send_fields,
+)
 
 PLAIN, PAID = "Plain", "Paid"
 QUEUES = 4

@@ -7,11 +7,11 @@ import signal
 import subprocess
 import sys
 
-import power
-from cluster import Cluster, NotInTime, wait_for
-from ports import port_run
-from servers import preload
-from store_faults import LIBRARY, StoreFaults
+from tests.faults import power
+from tests.integration.cluster import Cluster, NotInTime, wait_for
+from tests.integration.ports import port_run
+from tests.testkit.hosts.store_faults import LIBRARY, StoreFaults
+from tests.testkit.servers import preload
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SETTINGS = {

@@ -9,17 +9,13 @@ RELEASE is a build of the release, with its programs and tests/archive_tool.
 import json
 import sys
 import tarfile
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
-
-import backups
-from archives import DirectoryArchive
-from cluster import Cluster, wait_for
-from test_upgrade_archive import A, described
-from web import send
-
-SEGMENT = 64 << 20
+from tests.testkit.archive import backups
+from tests.testkit.archive.archives import DirectoryArchive
+from tests.testkit.archive.recorded import A, described
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.clusters.web import send
+from tests.testkit.sizes import SEGMENT
 
 
 def write_history(cluster: Cluster) -> list[int]:

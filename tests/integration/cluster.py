@@ -14,9 +14,9 @@ import subprocess
 import tempfile
 import time
 
-import servers
-from ports import port_run
-from remoting import Connection
+from tests.integration.ports import port_run
+from tests.integration.remoting import Connection
+from tests.testkit import servers
 
 BINARIES = os.environ.get("RAFTMQ_BIN", os.path.join(
     os.path.dirname(os.path.abspath(__file__)), "..", "..", "build", "quick", "bin"))
@@ -82,6 +82,7 @@ class Cluster:
         self.processes = {}
         self.servers = []  # Every process ever started, for the check at the end.
         self.logs = []
+        self.failures_before = len(servers.failed_tests)
         # A node's groups listen one above the other, so each node needs a run of free ports.
         self.nameserver_ports = [port_run(1) for _ in range(nameservers)]
         # It holds the client ports, the Raft ports, and then the two of the metadata group.
@@ -120,7 +121,7 @@ class Cluster:
             except NotInTime as hung:
                 faults.append(str(hung))
         faults += servers.faults(self.servers)
-        if failed or faults:
+        if failed or faults or len(servers.failed_tests) > self.failures_before:
             print(f"\nlogs are kept in {self.directory}")
             for log in sorted(os.listdir(self.directory)):
                 if log.endswith(".log"):

@@ -12,7 +12,7 @@ target_link_libraries(packaged_client PRIVATE ${LIBRAFTMQ} ${LIBRAFTMQ_STATIC_LI
 add_dependencies(packaged_client libraftmq)
 set_target_properties(packaged_client PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
-# Run by tests/integration/test_object_stores.py.
+# Run by tests/integration/backup/test_object_stores.py.
 add_executable(archive_tool ${CMAKE_CURRENT_LIST_DIR}/archive_tool.c)
 target_compile_options(archive_tool PRIVATE ${RAFTMQ_WARNINGS})
 target_link_libraries(archive_tool PRIVATE raftmq_core)

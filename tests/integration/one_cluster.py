@@ -2,7 +2,7 @@
 
 import unittest
 
-from cluster import Cluster
+from tests.testkit.cluster import Cluster
 
 
 class OneCluster(unittest.TestCase):
@@ -10,7 +10,6 @@ class OneCluster(unittest.TestCase):
 
     options = {}
     cluster = None
-    failed = False
 
     @classmethod
     def setUpClass(cls):
@@ -24,11 +23,4 @@ class OneCluster(unittest.TestCase):
 
     @classmethod
     def tearDownClass(cls):
-        cls.cluster.__exit__(cls.failed)
-
-    def run(self, result=None):
-        before = result and len(result.failures) + len(result.errors)
-        super().run(result)
-        if result and len(result.failures) + len(result.errors) > before:
-            type(self).failed = True
-        return result
+        cls.cluster.__exit__(False)

@@ -3,9 +3,9 @@
 import os
 import socket
 
-# Lanes of tests that run at a time have ranges of their own: a killed node's ports look free.
-LANES = 4
-PORTS_IN_LANE = 5000
+from tests.testkit.lane import LANES, lane
+
+PORTS_IN_LANE = 20000 // LANES
 VIP_DISTANCE = 2  # A broker also listens this far below its client port.
 _next_run = os.getpid() * 131 % PORTS_IN_LANE
 
@@ -15,10 +15,7 @@ def port_run(length):
     connects: it may give one away between this and the server's start."""
     global _next_run
     length += VIP_DISTANCE
-    lane = int(os.environ.get("RAFTMQ_LANE", "0"))
-    if not 0 <= lane < LANES:
-        raise ValueError(f"RAFTMQ_LANE is 0 to {LANES - 1}")
-    first = 12000 + PORTS_IN_LANE * lane
+    first = 12000 + PORTS_IN_LANE * lane()
     for _ in range(2000):
         # One cursor for all lengths: a run that is not bound yet still looks free.
         if _next_run + length > PORTS_IN_LANE:

@@ -8,9 +8,9 @@ import struct
 import subprocess
 import unittest
 
-from cluster import BINARIES, Cluster, wait_for
-from one_cluster import OneCluster
-from remoting import Connection, encode, pull, send_fields
+from tests.integration.cluster import BINARIES, Cluster, wait_for
+from tests.integration.one_cluster import OneCluster
+from tests.integration.remoting import Connection, encode, pull, send_fields
 
 
 def closed_after(address, data):

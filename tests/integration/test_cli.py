@@ -5,10 +5,14 @@ import os
 import subprocess
 import unittest
 
-from cluster import BINARIES, Cluster, wait_for
-from one_cluster import OneCluster
-from remoting import send_fields
-from test_failover import send_half
+import pytest
+
+from tests.integration.cluster import BINARIES, Cluster, wait_for
+from tests.integration.one_cluster import OneCluster
+from tests.integration.remoting import send_fields
+from tests.testkit.clients.halves import send_half
+
+pytestmark = pytest.mark.quick
 
 REFUSED = 1
 NOT_FOUND = 3

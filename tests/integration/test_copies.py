@@ -4,64 +4,13 @@ import glob
 import os
 import shutil
 import struct
-import threading
 import unittest
 
-from cluster import Cluster, wait_for
-from remoting import Connection, RemotingError, pull, read_queue, send_fields
-
-MIB = 1024 * 1024
-SEGMENT = 64 * MIB
-
-
-class Load:
-    """Sends until told to stop; counts only what was acknowledged."""
-
-    def __init__(self, cluster, size=100):
-        self.cluster = cluster
-        self.size = size
-        self.sent = []
-        self.stopping = threading.Event()
-        self.thread = threading.Thread(target=self.run)
-
-    def run(self):
-        number = 0
-        while not self.stopping.is_set():
-            try:
-                with self.cluster.connect("broker-a") as connection:
-                    while not self.stopping.is_set():
-                        number += 1
-                        body = f"load-{number}-".encode().ljust(self.size, b".")
-                        connection.invoke(310, send_fields("Load", 0, {}), body)
-                        self.sent.append(body)
-            except (OSError, RemotingError):
-                continue  # Its leader went; what was not acknowledged does not count.
-
-    def __enter__(self):
-        self.thread.start()
-        wait_for("some load", lambda: len(self.sent) > 10)
-        return self
-
-    def __exit__(self, *_):
-        self.stopping.set()
-        self.thread.join()
-
-
-def data(cluster, node, *below):
-    return os.path.join(cluster.directory, f"node-{node}", "broker-a", *below)
-
-
-def segments(cluster, node):
-    return sorted(glob.glob(data(cluster, node, "log", "segment-*")))
-
-
-def flip(path, offset):
-    """Another bit in the byte there."""
-    with open(path, "r+b") as file:
-        file.seek(offset)
-        byte = file.read(1)
-        file.seek(offset)
-        file.write(bytes([byte[0] ^ 0x01]))
+from tests.integration.cluster import Cluster, wait_for
+from tests.integration.remoting import RemotingError, pull, read_queue, send_fields
+from tests.testkit.clients.steady_load import Load
+from tests.testkit.hosts.log_damage import data, flip, segments
+from tests.testkit.sizes import MIB, SEGMENT
 
 
 def marked(cluster, node):

@@ -13,8 +13,12 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, wait_for
-from remoting import Connection, RemotingError, read_queue, send_fields
+import pytest
+
+from tests.integration.cluster import Cluster, wait_for
+from tests.integration.remoting import Connection, RemotingError, read_queue, send_fields
+
+pytestmark = pytest.mark.quick
 
 RATE = 170  # A second: ten thousand take a minute.
 LATE_MS = 200

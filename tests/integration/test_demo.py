@@ -5,7 +5,7 @@ import subprocess
 import sys
 import unittest
 
-from cluster import BINARIES
+from tests.integration.cluster import BINARIES
 
 DEMO = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "deploy", "bank",
                     "demo.py")

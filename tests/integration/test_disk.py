@@ -6,12 +6,13 @@ import json
 import os
 import unittest
 
-from cluster import Cluster, wait_for
-from remoting import messages, pull, read_queue, send_fields
-from rounds import wait_rounds
-from small_disk import MIB, SmallDisk
-from test_failover import decide, send_half
-from tier import long_only
+import pytest
+
+from tests.integration.cluster import Cluster, wait_for
+from tests.integration.remoting import messages, pull, read_queue, send_fields
+from tests.integration.small_disk import MIB, SmallDisk
+from tests.testkit.clients.halves import decide, send_half
+from tests.testkit.clusters.rounds import wait_rounds
 
 SEGMENT = 64 * MIB
 
@@ -140,11 +141,11 @@ class BrimfulDisk(unittest.TestCase):
                     self.assertGreaterEqual(
                         int(pull(connection, "T", 0, 0).fields["minOffset"]), first)
 
-    @long_only
+    @pytest.mark.long
     def test_a_trim_finds_space_for_its_checkpoint(self):
         self.outrun_retention(3)
 
-    @long_only
+    @pytest.mark.long
     def test_fast_sends_to_one_group_leave_the_space_for_relocation(self):
         self.outrun_retention(1)
 

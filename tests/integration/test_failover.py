@@ -5,27 +5,13 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, wait_for
-from remoting import Connection, RemotingError, message_position, pull, read_queue, send_fields
+import pytest
 
-HALF = {"TRAN_MSG": "true", "PGROUP": "P"}
+from tests.integration.cluster import Cluster, wait_for
+from tests.integration.remoting import Connection, RemotingError, pull, read_queue, send_fields
+from tests.testkit.clients.halves import decide, send_half
 
-
-def send_half(connection, key, topic="T"):
-    """A half message; returns what END_TRANSACTION needs."""
-    frame = connection.invoke(
-        310, send_fields(topic, 0, {**HALF, "UNIQ_KEY": key}), key.encode()
-    )
-    return {
-        "producerGroup": "P",
-        "tranStateTableOffset": frame.fields["queueOffset"],
-        "commitLogOffset": str(message_position(frame.fields["msgId"])),
-        "msgId": key,
-    }
-
-
-def decide(connection, half, decision, expect=0):
-    return connection.invoke(37, {**half, "commitOrRollback": str(decision)}, expect=expect)
+pytestmark = pytest.mark.quick
 
 
 class Failover(unittest.TestCase):

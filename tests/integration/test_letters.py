@@ -9,9 +9,9 @@ import subprocess
 import time
 import unittest
 
-from cluster import BINARIES, wait_for
-from one_cluster import OneCluster
-from remoting import message_position, messages, pull, read_queue, send_fields
+from tests.integration.cluster import BINARIES, wait_for
+from tests.integration.one_cluster import OneCluster
+from tests.integration.remoting import message_position, messages, pull, read_queue, send_fields
 
 SEND_BACK = 36
 SEND = 310

@@ -6,9 +6,10 @@ import shutil
 import threading
 import unittest
 
-from cluster import Cluster, wait_for
-from remoting import read_queue, send_fields
-from test_copies import Load, data
+from tests.integration.cluster import Cluster, wait_for
+from tests.integration.remoting import read_queue, send_fields
+from tests.testkit.clients.steady_load import Load
+from tests.testkit.hosts.log_damage import data
 
 
 def membership(cluster, group="broker-a"):

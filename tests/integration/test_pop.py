@@ -4,11 +4,11 @@ whose leaders die between a pop and its acknowledgement."""
 import json
 import unittest
 
-from cluster import NotInTime, wait_for
-from one_cluster import OneCluster
-from operations import call, wait_for_level
-from remoting import send_fields
-from test_client import Member
+from tests.integration.cluster import NotInTime, wait_for
+from tests.integration.one_cluster import OneCluster
+from tests.integration.remoting import send_fields
+from tests.testkit.clients.member import Member
+from tests.testkit.clients.operations import call, wait_for_level
 
 SEND = 310
 QUEUES = 4

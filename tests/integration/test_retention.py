@@ -3,8 +3,8 @@
 import os
 import unittest
 
-from cluster import Cluster, wait_for
-from remoting import pull, send_fields
+from tests.integration.cluster import Cluster, wait_for
+from tests.integration.remoting import pull, send_fields
 
 MIB = 1024 * 1024
 SEGMENT = 64 * MIB

@@ -4,22 +4,16 @@ import json
 import os
 import shutil
 import ssl
-import subprocess
 import tempfile
 import unittest
 
-from cluster import Cluster, wait_for
-from remoting import Connection, read_queue, send_fields
+import pytest
 
+from tests.integration.cluster import Cluster, wait_for
+from tests.integration.remoting import Connection, read_queue, send_fields
+from tests.testkit.hosts.certificates import make_certificate
 
-def make_certificate(directory, name):
-    """A key and a certificate that vouches for itself. Returns the paths of both."""
-    certificate, key = (os.path.join(directory, f"{name}.{end}") for end in ("pem", "key"))
-    subprocess.run(
-        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-         "-nodes", "-subj", f"/CN={name}", "-days", "2", "-out", certificate, "-keyout", key],
-        check=True, capture_output=True)
-    return certificate, key
+pytestmark = pytest.mark.quick
 
 
 class Encrypted(unittest.TestCase):

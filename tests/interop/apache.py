@@ -3,14 +3,11 @@
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
-
-from cluster import wait_for  # noqa: E402
-from ports import port_run  # noqa: E402
-from remoting import Connection  # noqa: E402
+from tests.integration.cluster import wait_for
+from tests.integration.ports import port_run
+from tests.integration.remoting import Connection
 
 CLUSTER_INFO = 106
 BROKER = "apache-a"

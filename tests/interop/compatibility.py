@@ -16,13 +16,14 @@ import sys
 import unittest
 from pathlib import Path
 
-import grpc_differences
-from differences import INTENDED
-from features import CLIENTS, FEATURES
-from grpc_compatibility import grpc_section
-from probes import LIBRARIES
-from test_mqadmin import ALL, REFUSED, SECURED, WORKS, Mqadmin
-from tier import LEFT
+from tests.interop.features import CLIENTS, FEATURES
+from tests.testkit.apache import grpc_differences
+from tests.testkit.apache.differences import INTENDED
+from tests.testkit.paths import INTEROP, ROOT
+from tests.testkit.stock.grpc_compatibility import grpc_section
+from tests.interop.test_mqadmin import ALL, REFUSED, SECURED, WORKS
+from tests.testkit.stock.probes import LIBRARIES
+from tests.testkit.tier import LONG
 
 UNTESTED = "not tested"
 LONG_TIER = "left to the long tier"  # Stands in a cell until the comparison.
@@ -60,7 +61,7 @@ The test suite does not run them, or those below.
 DIFFERENCES = """
 ## Intended differences from Apache RocketMQ
 
-`tests/interop/test_differential.py` sends the same seeded requests to Apache RocketMQ 5.3.3 and to raftmq, and compares
+`tests/interop/protocol/test_differential.py` sends the same seeded requests to Apache RocketMQ 5.3.3 and to raftmq, and compares
 the responses and the resulting state. It covers topics, groups, sends, transactions, pulls, pops, offsets and locks,
 and fails on any difference that is not listed here.
 
@@ -91,16 +92,20 @@ def cases(suite):
         yield from cases(each) if isinstance(each, unittest.TestSuite) else [each]
 
 
+def is_long(test):
+    return any(marker.name == "long" for marker in getattr(test, "pytestmark", ()))
+
+
 def left_to_the_long_tier():
     """The cells that the skipped tests fill: (client, feature), and ("mqadmin", version)."""
     left = set()
-    for case in cases(unittest.TestLoader().discover(str(Path(__file__).parent))):
-        whole = getattr(case, "__unittest_skip_why__", None) == LEFT
-        if whole and isinstance(case, Mqadmin):
+    for case in () if LONG else cases(unittest.TestLoader().discover(INTEROP, top_level_dir=ROOT)):
+        whole = is_long(case)
+        if whole and hasattr(case, "test_every_subcommand"):
             left.add(("mqadmin", case.version))
         for name in dir(type(case)):
             step = getattr(type(case), name)
-            if whole or getattr(step, "__unittest_skip_why__", None) == LEFT:
+            if whole or is_long(step):
                 left |= {(case.client_name, each) for each in getattr(step, "features", ())}
     return left
 

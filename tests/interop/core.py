@@ -1,7 +1,7 @@
 """What every client must be able to do with raftmq, whatever its language and age."""
 
-from cluster import Cluster, wait_for
-from features import LACKS_JAVA, LACKS_NODE, may_note, note, shows
+from tests.integration.cluster import Cluster, wait_for
+from tests.interop.features import LACKS_JAVA, LACKS_NODE, may_note, note, shows
 
 # Retries of which the first come within a few seconds.
 FAST_RETRIES = {"messageDelayLevel": "1s 1s 1s 1s 2s"}

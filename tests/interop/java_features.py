@@ -1,17 +1,13 @@
 """What RocketMQ's Java client can do beside the core (core.py), for one version after the other."""
 
-import os
 import ssl
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
-
-from agent import AgentError, java, java_built  # noqa: E402
-from cluster import Cluster, wait_for  # noqa: E402
-from core import FAST_RETRIES, Core  # noqa: E402
-from features import shows  # noqa: E402
-from remoting import read_queue, send_fields  # noqa: E402
+from tests.integration.cluster import Cluster, wait_for
+from tests.integration.remoting import read_queue, send_fields
+from tests.interop.agent import AgentError, java, java_built
+from tests.interop.core import FAST_RETRIES, Core
+from tests.interop.features import shows
 
 # Shortened so that check-backs take seconds; the protocol is the same.
 FAST_CHECKS = {
@@ -246,3 +242,114 @@ class JavaRecalls:
                 with self.assertRaisesRegex(AgentError, "CODE: 604"):
                     client("recall", "Later", "kept")
                 self.assertEqual(client("total"), "1 1")
+
+
+class JavaClient(JavaFeatures):
+    """Mixed into a test case of one version: what must hold when leaders die, too."""
+
+    def test_leader_killed_between_half_and_end(self):
+        with Cluster(groups=1, settings=FAST_CHECKS) as cluster:
+            cluster.wait_ready()
+            with java(self.version, cluster) as client:
+                client("txproducer", "TP")
+                client("half", "Pay", "t", "warm", "commit")
+                for key in ("c", "r"):
+                    client("half", "Pay", "t", key, "hold")
+                client("half", "Pay", "t", "u", "unknown")
+                self.pending(cluster, 3)
+                leader = cluster.wait_leader("broker-a")
+                cluster.kill(leader)
+                client("release", "c", "commit")  # END goes to a dead leader: the check must ask.
+                client("release", "r", "rollback")
+                client("decide", "u", "commit")
+                cluster.wait_leader("broker-a", other_than=leader)
+                client("consumer", "G", "Pay", "*")
+                self.expect_outcomes(client, cluster)
+
+    def test_leader_killed_between_end_and_consumption(self):
+        with Cluster(groups=1, settings=FAST_CHECKS) as cluster:
+            cluster.wait_ready()
+            with java(self.version, cluster) as client:
+                client("txproducer", "TP")
+                for key, decision in (("c", "commit"), ("r", "rollback"), ("u", "unknown")):
+                    client("half", "Pay", "t", key, decision)
+                client("decide", "u", "commit")
+                self.pending(cluster, 0)
+                leader = cluster.wait_leader("broker-a")
+                cluster.kill(leader)
+                cluster.wait_leader("broker-a", other_than=leader)
+                client("consumer", "G", "Pay", "*")
+                self.expect_outcomes(client, cluster)
+
+    def test_leader_killed_while_a_check_is_due(self):
+        with Cluster(groups=1, settings=FAST_CHECKS) as cluster:
+            cluster.wait_ready()
+            with java(self.version, cluster) as client:
+                client("txproducer", "TP")
+                for key in ("c", "r", "u"):
+                    client("half", "Pay", "t", key, "unknown")
+                wait_for("a first check", lambda: int(client("checks", "c")) >= 1)
+                leader = cluster.wait_leader("broker-a")
+                cluster.kill(leader)
+                for key, decision in (("c", "commit"), ("r", "rollback"), ("u", "commit")):
+                    client("decide", key, decision)
+                cluster.wait_leader("broker-a", other_than=leader)
+                client("consumer", "G", "Pay", "*")
+                self.expect_outcomes(client, cluster)
+
+    def test_an_offline_producer_group_is_asked_on_its_return(self):
+        with Cluster(groups=1, settings=FAST_CHECKS) as cluster:
+            cluster.wait_ready()
+            with java(self.version, cluster) as client:
+                client("txproducer", "TP")
+                client("half", "Pay", "t", "u", "unknown")
+                client("txstop")
+            with java(self.version, cluster) as client:
+                client("txproducer", "Online")
+                client("half", "Pay", "t", "later", "unknown")
+                wait_for("a later one to use up its checks", lambda: self.total(cluster, "expired"))
+                self.assertEqual((self.total(cluster, "expired"), self.total(cluster, "pending")),
+                                 (1, 1))
+                client("txstop")
+                client("decide", "u", "commit")
+                client("txproducer", "TP")
+                client("half", "Pay", "t", "other", "rollback")  # So that it knows the brokers.
+                client("consumer", "G", "Pay", "*")
+                wait_for("the check on its return", lambda: client.seen("u") == 1, 60)
+
+    def test_what_a_listener_fails_at_comes_again(self):
+        with Cluster(settings=FAST_RETRIES) as cluster:
+            cluster.wait_ready()
+            with java(self.version, cluster) as client:
+                cluster.create_topic("Work")
+                client("producer", "P")
+                client("flaky", "G", "Work", 2, 5)
+                for i in range(6):  # Two for each of the groups.
+                    client("send", "Work", "t", f"k{i}")
+                for i in range(6):
+                    wait_for(f"three deliveries of k{i}",
+                             lambda i=i: client.seen(f"k{i}") == 3, 60)
+                    self.assertEqual(client("attempts", f"k{i}"), "Work:0 Work:1 Work:2")
+
+    def test_a_retry_survives_its_leader(self):
+        with Cluster(groups=1, settings={"messageDelayLevel": "1s 1s 8s 8s"}) as cluster:
+            cluster.wait_ready()
+            with java(self.version, cluster) as client:
+                cluster.create_topic("Work")
+                client("producer", "P")
+                client("flaky", "G", "Work", 1, 5)
+                client("send", "Work", "t", "k")
+                client("later", "Work", "later", "DELAY", 3)
+                wait_for("a first delivery", lambda: client.seen("k") == 1, 60)
+                self.delayed(cluster, 2)  # The failed one is back, too.
+                leader = cluster.wait_leader("broker-a")
+                cluster.kill(leader)
+                wait_for("both", lambda: client.seen("k") == 2 and client.seen("later") == 2, 60)
+                self.delayed(cluster, 0)
+                self.assertEqual(client("total"), "4 2")
+
+    def expect_outcomes(self, client, cluster):
+        """c and u are committed and seen once, r never; nothing is left open."""
+        wait_for("both commits", lambda: client.seen("c") == 1 and client.seen("u") == 1, 60)
+        self.pending(cluster, 0)
+        self.assertEqual([client.seen(key) for key in ("c", "r", "u")], [1, 0, 1])

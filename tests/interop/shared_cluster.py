@@ -3,15 +3,11 @@
 A module with such tests takes setUpModule and tearDownModule from here.
 """
 
-import os
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
-
-from agent import java, java_built  # noqa: E402
-from cluster import Cluster  # noqa: E402
-from remoting import send_fields  # noqa: E402
+from tests.integration.cluster import Cluster
+from tests.integration.remoting import send_fields
+from tests.interop.agent import java, java_built
 
 VERSIONS = ("5.5.0", "5.3.3", "4.9.8")
 MIB = 1024 * 1024
@@ -31,10 +27,9 @@ OFTEN = ["-Drocketmq.client.rebalance.waitInterval=1000"]
 
 
 class Shared:
-    """The cluster of all classes; whether a test of them failed, so that its logs are kept."""
+    """The cluster of all classes."""
 
     cluster = None
-    failed = False
 
 
 def setUpModule():
@@ -52,7 +47,7 @@ def setUpModule():
 
 def tearDownModule():
     if Shared.cluster is not None:
-        Shared.cluster.__exit__(Shared.failed)
+        Shared.cluster.__exit__(False)
 
 
 def lose_the_first_message_of_cut(cluster):
@@ -84,12 +79,6 @@ class SharedCluster:
         cls.addClassCleanup(cls.client.__exit__)
         cls.client("sender", f"Sender{cls.tag}")
         cls.client("puller", f"Puller{cls.tag}")
-
-    def run(self, result=None):
-        before = result and len(result.failures) + len(result.errors)
-        super().run(result)
-        if result and len(result.failures) + len(result.errors) > before:
-            Shared.failed = True
 
     @property
     def client_name(self):

@@ -5,17 +5,15 @@ import os
 import signal
 import sqlite3
 import subprocess
-import sys
 import types
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
+import pytest
 
-import servers  # noqa: E402
-from apache import BROKER, Apache, is_built  # noqa: E402
-from cluster import BINARIES, wait_for  # noqa: E402
-from test_client import Member  # noqa: E402
-from tier import long_only  # noqa: E402
+from tests.integration.cluster import BINARIES, wait_for
+from tests.interop.apache import BROKER, Apache, is_built
+from tests.testkit import servers
+from tests.testkit.clients.member import Member
 
 REFUSED = 1
 NOT_FOUND = 3
@@ -278,7 +276,7 @@ class Apache533(ApacheRocketMQ, unittest.TestCase):
     version = "5.3.3"
 
 
-@long_only
+@pytest.mark.long
 class Apache494(ApacheRocketMQ, unittest.TestCase):
     version = "4.9.4"
 

@@ -1,14 +1,10 @@
 """Clients of which only the core is asked for: two for Node.js."""
 
-import os
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
-
-from agent import node, node_built  # noqa: E402
-from cluster import Cluster  # noqa: E402
-from core import Core  # noqa: E402
+from tests.integration.cluster import Cluster
+from tests.interop.agent import node, node_built
+from tests.interop.core import Core
 
 
 @unittest.skipUnless(node_built("ali-ons"), "Node.js or ali-ons could not be had")

@@ -5,7 +5,7 @@ import os
 import subprocess
 import unittest
 
-from apache import built, is_built
+from tests.interop.apache import built, is_built
 
 VERSION = "5.3.3"
 HERE = os.path.dirname(os.path.abspath(__file__))

@@ -2,7 +2,7 @@
 
 import unittest
 
-from test_java import JavaClient
+from tests.interop.java_features import JavaClient
 
 
 class Java498(JavaClient, unittest.TestCase):

@@ -2,7 +2,11 @@
 
 import unittest
 
-from java_features import JavaFeatures, JavaRecalls
+import pytest
+
+from tests.interop.java_features import JavaFeatures, JavaRecalls
+
+pytestmark = pytest.mark.ci
 
 
 class Java550(JavaFeatures, JavaRecalls, unittest.TestCase):

@@ -1,17 +1,14 @@
 """RocketMQ's Java client, unmodified, reads a backlog for which it is sent to followers."""
 
 import json
-import os
 import struct
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
+import pytest
 
-from agent import java, java_built  # noqa: E402
-from cluster import Cluster, wait_for  # noqa: E402
-from remoting import properties, send_fields  # noqa: E402
-from tier import long_only  # noqa: E402
+from tests.integration.cluster import Cluster, wait_for
+from tests.integration.remoting import properties, send_fields
+from tests.interop.agent import java, java_built
 
 SEND_BATCH = 320
 RUNTIME_INFO = 28
@@ -138,7 +135,7 @@ class Java533(Backlog, unittest.TestCase):
     version = "5.3.3"
 
 
-@long_only
+@pytest.mark.long
 class Java498(Backlog, unittest.TestCase):
     version = "4.9.8"
 

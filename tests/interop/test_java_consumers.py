@@ -1,21 +1,23 @@
 """RocketMQ's own Java client, unmodified: how members share a topic, consumers that pull, where a
 group begins, all ways to send, traces, look-ups."""
 
-import os
-import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
+import pytest
 
-from agent import AgentError, java  # noqa: E402
-from allocation import STRATEGIES, configured  # noqa: E402
-from cluster import NotInTime, wait_for  # noqa: E402
-from features import may_note, note, shows  # noqa: E402
-from shared_cluster import (  # noqa: E402, F401
-    BODY_MAX, BROKERS, CUT_BROKER, SharedCluster, setUpModule, tearDownModule,
+from tests.integration.cluster import NotInTime, wait_for
+from tests.interop.agent import AgentError, java
+from tests.interop.allocation import STRATEGIES, configured
+from tests.interop.features import may_note, note, shows
+from tests.interop.shared_cluster import (  # noqa: F401
+    BODY_MAX,
+    BROKERS,
+    CUT_BROKER,
+    SharedCluster,
+    setUpModule,
+    tearDownModule,
 )
-from tier import long_only  # noqa: E402
 
 # A member shares anew when it is told that others came or went, or else after 20 s (Java's default).
 # It must be told: but its thread may lose that it was, if that comes just as it begins to wait
@@ -511,11 +513,12 @@ class Newer(Consumers):
         self.assertEqual(offsets(times[0] - 1), [0, 0])
 
 
+@pytest.mark.ci
 class Java550(Newer, unittest.TestCase):
     version = "5.5.0"
 
 
-@long_only
+@pytest.mark.long
 class Java533(Newer, unittest.TestCase):
     version = "5.3.3"
 

@@ -1,16 +1,13 @@
 """RocketMQ's Java client of the 5.x line, unmodified, told by the broker what to consume and how."""
 
-import os
 import re
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
+import pytest
 
-from agent import java, java_built  # noqa: E402
-from cluster import Cluster, wait_for  # noqa: E402
-from features import shows  # noqa: E402
-from tier import long_only  # noqa: E402
+from tests.integration.cluster import Cluster, wait_for
+from tests.interop.agent import java, java_built
+from tests.interop.features import shows
 
 
 class JavaPop:
@@ -85,11 +82,12 @@ class JavaPop:
         return {number for row in rows for number in row}
 
 
-@long_only
+@pytest.mark.long
 class JavaPop533(JavaPop, unittest.TestCase):
     version = "5.3.3"
 
 
+@pytest.mark.ci
 class JavaPop550(JavaPop, unittest.TestCase):
     version = "5.5.0"
 

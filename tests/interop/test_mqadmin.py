@@ -6,15 +6,13 @@ With COMPATIBILITY naming a file, what held is noted there for compatibility.py 
 import json
 import os
 import re
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "integration"))
+import pytest
 
-from agent import java, java_built  # noqa: E402
-from cluster import Cluster, wait_for  # noqa: E402
-from secured import SecuredCluster, secret_of  # noqa: E402
-from tier import long_only  # noqa: E402
+from tests.interop.agent import java, java_built
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.clusters.secured import secret_of
 
 ALL = ("5.3.3", "4.9.8")
 NEW = ("5.3.3",)
@@ -190,7 +188,7 @@ class Mqadmin533(Mqadmin, unittest.TestCase):
     version = "5.3.3"
 
     def test_users_and_policies(self):
-        with SecuredCluster() as cluster:
+        with Cluster(secured=True) as cluster:
             cluster.wait_ready()
             with java(self.version, cluster) as client:
                 with open(os.path.join(cluster.directory, "mqadmin/conf/tools.yml"), "w",
@@ -199,7 +197,7 @@ class Mqadmin533(Mqadmin, unittest.TestCase):
                 self.run_all(cluster, client, SECURED, {})
 
 
-@long_only
+@pytest.mark.long
 class Mqadmin498(Mqadmin, unittest.TestCase):
     version = "4.9.8"
 

@@ -13,7 +13,6 @@ import sys
 import tempfile
 from pathlib import Path
 
-
 LIFE = Path(__file__).resolve().parents[2] / "broker/machine/transactions/transaction_life.h"
 
 

@@ -2,7 +2,7 @@
 """Compiles the tree with Debian 13's gcc and headers, with warnings as errors.
 
 It checks syntax and types only, and needs no root: the packages are unpacked into build/sysroot.
-tests/integration/test_platforms.py builds and runs on Debian 13, in the long tier.
+tests/integration/packaging/test_platforms.py builds and runs on Debian 13, in the long tier.
 Exit status: 0 clean, 1 findings, 77 the packages could not be downloaded (1 with CI=true).
 """
 

@@ -2,7 +2,6 @@
 
 import os
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
@@ -10,15 +9,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
 
+from tests.integration import cluster as clusters
+from tests.integration.remoting import RemotingError, pull, read_queue, send_fields
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.codes import Request
+from tests.testkit.paths import ROOT
+from tests.testkit.servers import preload
+
 HERE = Path(__file__).resolve().parent
-ROOT = HERE.parents[1]
-sys.path.insert(0, str(ROOT / "tests" / "integration"))
-
-import cluster as clusters
-from cluster import Cluster, wait_for
-from remoting import RemotingError, pull, read_queue, send_fields
-from servers import preload
-
 BUILD = ROOT / "build" / "tsan-programs"
 SHIM = BUILD / "visible_close.so"
 GROUPS = 3  # With the metadata group, four loops share the pool.
@@ -69,11 +67,13 @@ class Load:
         for size in SIZES:
             body = f"{number} {size} ".encode().ljust(size, b"x")
             fields = send_fields("T", 0, {"KEYS": f"key-{number}"})
-            offset = int(connection.invoke(310, fields, body).fields["queueOffset"])
+            offset = int(connection.invoke(Request.SEND_MESSAGE_V2, fields,
+                                           body).fields["queueOffset"])
             self.acknowledged[offset] = body
         pull(connection, "T", 0, max(offset - 8, 0))
-        connection.invoke(12, {"topic": "T", "key": f"key-{number // 2}", "maxNum": "4",
-                               "beginTimestamp": "0", "endTimestamp": str(2**62)}, expect=None)
+        connection.invoke(Request.QUERY_MESSAGE,
+                          {"topic": "T", "key": f"key-{number // 2}", "maxNum": "4",
+                           "beginTimestamp": "0", "endTimestamp": str(2**62)}, expect=None)
 
 
 class Races(unittest.TestCase):

@@ -1,4 +1,4 @@
-"""A job is one command of the runner: a test program, a Python module or a range of seeds."""
+"""A job is one command of the runner: a test program, a run of pytest or a range of seeds."""
 
 import contextlib
 import dataclasses
@@ -7,14 +7,13 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import time
 from pathlib import Path
 
-from python_tests import END, MARK
-from tally import Outcome, Result
+from tests.runner.tally import Result
+from tests.testkit.paths import ROOT
+from tests.testkit.results import MARK, Outcome
 
-ROOT = Path(__file__).resolve().parents[2]
 UNAVAILABLE = 77  # The exit status of a command that lacks a tool. Its last line says which.
 POLL_SECONDS = 0.2
 STOP_SECONDS = 20
@@ -27,17 +26,10 @@ class Job:
     directory: Path = ROOT
     environment: dict = dataclasses.field(default_factory=dict)
     timeout: float | None = None  # Seconds.
-    has_servers: bool = False  # It needs a lane of ports, and waits more than it computes.
-    is_python: bool = False  # python_tests.py reports its tests one by one.
+    has_servers: bool = False  # It waits more than it computes.
+    tests: list = dataclasses.field(default_factory=list)  # Those that pytest must report.
     is_recorded: bool = True  # A resumed run skips it once it has passed.
     echo: str | None = None  # Lines of its output that match are shown as they come.
-
-
-def python_job(name, **options):
-    """`name` is FOLDER/MODULE[.CLASS[.TEST]], for a folder below tests."""
-    folder, tests = name.split("/")
-    return Job(name, [sys.executable, Path(__file__).with_name("python_tests.py"), tests],
-               ROOT / "tests" / folder, is_python=True, **options)
 
 
 def signal_group(process, number):
@@ -56,7 +48,7 @@ def end_group(process):
 
 
 class Run:
-    """One run of a job. `listener` gets on_result(Result) and on_line(Job, text) meanwhile."""
+    """One run of a job. `listener` gets on_result(Job, Result) and on_line(Job, text)."""
 
     def __init__(self, job, log, listener):
         self.job = job
@@ -65,24 +57,18 @@ class Run:
         self.results = []
         self.output = []  # The lines since the last result.
         self.unfinished = ""
-        self.complete = not job.is_python  # A module can also exit with 0 before its last test.
+        self.began = time.monotonic()
 
     def report(self, result):
-        self.results.append(self.listener.on_result(result))
+        self.results.append(self.listener.on_result(self.job, result))
         self.output = []
 
     def read(self, file):
         *lines, self.unfinished = (self.unfinished + file.read()).split("\n")
         for line in filter(None, lines):
-            if self.job.is_python and line == END:
-                self.complete = True
-                continue
-            if self.job.is_python and line.startswith(MARK):
-                name, outcome, detail = json.loads(line[1:])
-                if outcome == Outcome.FAILED:
-                    detail = "\n".join([*self.output, detail])
-                self.report(Result(f"{self.job.name.split('/')[0]}/{name}", Outcome(outcome),
-                                   detail))
+            if self.job.tests and line.startswith(MARK):
+                name, outcome, detail, seconds = json.loads(line[1:])
+                self.report(Result(name, Outcome(outcome), detail, seconds))
                 continue
             self.output.append(line)
             if self.job.echo and re.search(self.job.echo, line):
@@ -90,11 +76,10 @@ class Run:
 
     def follow(self, process, file, stopping):
         """Returns why the job had to be ended, or None if it ended by itself."""
-        began = time.monotonic()
         while process.poll() is None:
             if stopping.is_set():
                 return "it was interrupted"
-            if self.job.timeout and time.monotonic() - began > self.job.timeout:
+            if self.job.timeout and time.monotonic() - self.began > self.job.timeout:
                 return f"it did not end within {self.job.timeout:.0f} s"
             with contextlib.suppress(subprocess.TimeoutExpired):
                 process.wait(POLL_SECONDS)
@@ -103,20 +88,21 @@ class Run:
 
     def conclude(self, status, cut_short):
         output = "\n".join([*self.output, self.unfinished]).strip()
-        if cut_short or status not in (0, UNAVAILABLE):
-            why = cut_short or (f"exit status {status}" if status > 0 else f"signal {-status}")
-            self.report(Result(self.job.name, Outcome.FAILED, f"{output}\n({why})"))
-        elif status == UNAVAILABLE:
-            self.report(Result(self.job.name, Outcome.SKIPPED, output.rpartition("\n")[2]))
-        elif not self.job.is_python:
-            self.report(Result(self.job.name, Outcome.PASSED))
-        elif not self.complete:
-            self.report(Result(self.job.name, Outcome.FAILED, f"{output}\n(it exited early)"))
-        elif not self.results:
-            self.report(Result(self.job.name, Outcome.FAILED, "it has no test"))
+        why = cut_short or (f"exit status {status}" if status >= 0 else f"signal {-status}")
+        outcome, detail = Outcome.FAILED, f"{output}\n({why})"
+        if missing := set(self.job.tests) - {result.name for result in self.results}:
+            detail += f"\n{len(missing)} tests did not run, such as {min(missing)}"
+        elif self.job.tests:
+            if status == 0 or any(result.outcome == Outcome.FAILED for result in self.results):
+                return
+        elif status == 0 and not cut_short:
+            outcome, detail = Outcome.PASSED, ""
+        elif status == UNAVAILABLE and not cut_short:
+            outcome, detail = Outcome.SKIPPED, output.rpartition("\n")[2]
+        self.report(Result(self.job.name, outcome, detail, time.monotonic() - self.began))
 
     def execute(self, environment, stopping):
-        """Returns the job's results. `stopping` is a threading.Event that ends it early."""
+        """`stopping` is a threading.Event that ends the job early."""
         job = self.job
         # Jobs that only compute take what the others leave. Unit tests are not among them, because
         # some have sockets and real timeouts, which a starved process would miss.
@@ -135,4 +121,3 @@ class Run:
             self.read(file)
         if not stopping.is_set():
             self.conclude(process.returncode, cut_short)
-        return self.results

@@ -7,8 +7,10 @@
 
   tests/run unit                  one part: lint, unit, simulator, fuzz, integration, faults,
                                   interop, races, platforms, slice, tsan or mutants
+  tests/run --find "dead letter"  list the test files about a feature; each is a NAME
+  tests/run backup                one subject: a folder in tests/integration and tests/interop
   tests/run unit/base/buf         one test program
-  tests/run integration/test_tls  one module; add .CLASS or .CLASS.TEST for less
+  tests/run integration/test_tls  one module; add .CLASS or .TEST for less
   tests/run --ci unit/base/buf    the same with sanitizers
   tests/run -n 10 faults          ten times, to look for flakes
 
@@ -19,15 +21,20 @@ the reason; with CI=true it fails. docs/internals/testing.md has more.
 import argparse
 import os
 import signal
+import subprocess
 import sys
 
-import parts
-import tiers
-from pool import LANES, SANITIZED_LANES, Pool
-from record import Record
-from tally import Outcome, Result
-from tiers import Tier
-from workshop import BUILD, CannotRun, Workshop
+from tests.runner import parts, tiers
+from tests.runner.names import canonical, find
+from tests.runner.pool import LANES, SANITIZED_LANES, Pool
+from tests.runner.record import Record
+from tests.runner.stage import run_stage
+from tests.runner.tiers import Tier
+from tests.runner.workshop import CannotRun, Workshop
+from tests.slice.tree_hash import tree_hash
+from tests.testkit.lane import LANES as LANES_MAX
+from tests.testkit.paths import BUILD
+from tests.testkit.results import Outcome
 
 INTERRUPTED = 130
 
@@ -41,7 +48,7 @@ def positive(text):
 def parse():
     parser = argparse.ArgumentParser(prog="tests/run", description=__doc__, allow_abbrev=False,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("names", nargs="*", metavar="NAME", type=parts.canonical,
+    parser.add_argument("names", nargs="*", metavar="NAME", type=canonical,
                         help="parts or tests")
     tier = parser.add_mutually_exclusive_group()
     tier.add_argument("--ci", dest="tier", action="store_const", const=Tier.CI, help="the CI tier")
@@ -50,6 +57,11 @@ def parse():
     parser.add_argument("--resume", action="store_true", help="with --long: skip what has passed")
     parser.add_argument("--show-slice", action="store_true",
                         help="print the tree's hash, and what it picks for the slice part")
+    parser.add_argument("--find", metavar="WORDS", help="list the tests that have all these words")
+    parser.add_argument("--alone", action="store_true",
+                        help="run each Python test in a process of its own")
+    parser.add_argument("-j", dest="lanes", type=int, choices=range(1, LANES_MAX + 1), metavar="N",
+                        help="how many tests with servers run at a time")
     parser.add_argument("-n", dest="times", type=positive, default=1, help="repetitions")
     parser.set_defaults(tier=Tier.LONG if os.environ.get("RAFTMQ_LONG") == "1" else Tier.QUICK)
     options = parser.parse_intermixed_args()
@@ -60,12 +72,18 @@ def parse():
 
 
 def show_slice():
-    folder = parts.TESTS / "slice"
-    print(f"RAFTMQ_TREE_HASH={parts.output(folder / 'tree_hash.py')}")
-    for each in "integration", "interop":
-        print(parts.output(folder / "long_tests.py", each))
-    for name in parts.output(folder / "mutants.py", "--list").split():
+    print(f"RAFTMQ_TREE_HASH={tree_hash()}")
+    for case in parts.Parts(Workshop(print), Tier.LONG, True, False).slice_cases():
+        print(case.name)
+    for name in subprocess.check_output([*parts.SLICE_MUTANTS, "--list"], text=True).split():
         print(f"mutants/{name}")
+
+
+def lanes_of(catalog, stage):
+    # With three lanes, Apache's servers and their clients starve on two cores.
+    if catalog.whole and "interop" in stage:
+        return 2
+    return LANES if catalog.tier == Tier.QUICK else SANITIZED_LANES
 
 
 def environment_of(tier, whole):
@@ -75,25 +93,6 @@ def environment_of(tier, whole):
         "RAFTMQ_LONG": "1" if long else "", "RAFTMQ_TIER": "" if whole else tier,
         "RAFTMQ_INTEROP": str(BUILD / "interop"), "PYTHONDONTWRITEBYTECODE": "1",
         "PYTHONUNBUFFERED": "1"}
-
-
-def run_stage(pool, catalog, names, environment, lanes=LANES):
-    """Runs these parts or tests side by side."""
-    by_name = {name: catalog.jobs(name) for name in names}
-    jobs = [job for each in by_name.values() for job in each]
-    pool.title(", ".join(names))
-    before = len(pool.tally.results)
-    # With three lanes, Apache's servers and their clients starve on two cores.
-    pool.run([job for job in jobs if job.name not in tiers.ALONE], environment,
-             lanes=2 if catalog.whole and "interop" in names else lanes)
-    pool.run([job for job in jobs if job.name in tiers.ALONE], environment, lanes=1)
-    if catalog.whole and "interop" in names:
-        if any(result.outcome in (Outcome.FAILED, Outcome.SKIPPED)
-               and result.name.startswith("interop/") for result in pool.tally.results[before:]):
-            pool.on_result(Result("interop", Outcome.SKIPPED, "compatibility.md was not "
-                                  "compared, because an interop test failed or was skipped"))
-        else:
-            pool.run([catalog.compatibility(by_name["interop"])], environment)
 
 
 def run(options, pool, workshop):
@@ -108,16 +107,18 @@ def run(options, pool, workshop):
             workshop.install("ci", "lint")
             workshop.begin_fetch("--ci")
         workshop.build(catalog.preset)
-    elif tier == Tier.LONG and {"integration", "interop"} & {name.split("/")[0] for name in names}:
-        workshop.install("build", "deploy")
     for _ in range(options.times):
         for stage in tiers.stages(tier, names):
             run_stage(pool, catalog, stage, environment_of(tier, catalog.whole),
-                      LANES if tier == Tier.QUICK else SANITIZED_LANES)
+                      options.lanes or lanes_of(catalog, stage), options.alone)
 
 
 def main():
     options = parse()
+    if options.find is not None:
+        lines = find(options.find)
+        print("\n".join(lines) or f"No test has all of: {options.find}. Try fewer words.")
+        return 0 if lines else 1
     if options.show_slice:
         show_slice()
         return 0

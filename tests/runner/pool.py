@@ -6,14 +6,16 @@ import os
 import threading
 import time
 
-from jobs import Run
-from tally import Outcome, Tally, excerpt, strictly
+from tests.runner.jobs import Run
+from tests.runner.tally import Result, Tally, excerpt, strictly
+from tests.testkit.results import Outcome
 
 CORES = len(os.sched_getaffinity(0))
-LANES = 3 if CORES <= 2 else 4  # tests/integration/ports.py has four ranges of ports.
+LANES = 3 if CORES <= 2 else 4  # Tests with servers that run at a time.
 SANITIZED_LANES = min(LANES, max(CORES, 2))  # A sanitized cluster needs a core to keep its leaders.
 SILENCE_SECONDS = 30
 FAILURE_LINES = 150
+WORDS = {Outcome.PASSED: "ok", Outcome.FAILED: "FAIL", Outcome.SKIPPED: "skip"}
 
 
 class Pool:
@@ -41,43 +43,46 @@ class Pool:
     def on_line(self, job, line):
         self.say(f"{job.name}: {line}")
 
-    def on_result(self, result):
-        """Counts a result, and returns it as it was counted."""
+    def count(self, result):
+        """Returns the result as it was counted."""
         result = strictly(result) if self.strict else result
         with self.lock:
             self.tally.results.append(result)
-        if result.outcome == Outcome.FAILED:
-            self.say(f"FAIL {result.name}\n{excerpt(result.detail, FAILURE_LINES)}")
         return result
 
-    def finish(self, job, results, remark):
-        outcomes = {result.outcome for result in results}
-        word = ("FAIL" if Outcome.FAILED in outcomes else
-                "skip" if Outcome.SKIPPED in outcomes else
-                "ok" if Outcome.PASSED in outcomes else "long")
+    def on_result(self, job, result):
+        result = self.count(result)
+        if self.record and job.is_recorded and result.outcome == Outcome.PASSED:
+            self.record.keep(result.name)
         with self.lock:
             self.done += 1
-            self.say(f"[{self.done}/{self.total}] {word:4} {job.name} ({remark})")
+            if result.outcome in WORDS:
+                self.say(f"[{self.done}/{self.total}] {WORDS[result.outcome]:4} {result.name} "
+                         f"({result.seconds:.1f} s)")
+            if result.outcome == Outcome.FAILED:
+                self.say(f"{excerpt(result.detail, FAILURE_LINES)}\n"
+                         f"  The output is in {os.path.relpath(self.log(job))}.")
+        return result
+
+    def log(self, job):
+        return self.logs / f"{job.name}.log"
+
+    def passed_before(self, title, names):
+        """Whether a resumed run may leave out all of these. If so, they count as passed."""
+        if not self.record or not all(map(self.record.passed, names)):
+            return False
+        for name in names:
+            self.count(Result(name, Outcome.PASSED))
+        self.say(f"ok   {title} (at {self.record.passed(names[0])})")
+        return True
 
     def run_one(self, job, environment):
-        if earlier := self.record and self.record.passed(job):
-            commit, results = earlier
-            self.finish(job, list(map(self.on_result, results)), f"at {commit}")
-            return
         if self.record:
-            self.record.forget(job)
-        began = time.monotonic()
-        log = self.logs / f"{job.name}.log"
+            for name in job.tests or [job.name]:
+                self.record.forget(name)
         self.running.append(job.name)
-        results = Run(job, log, self).execute(environment, self.stopping)
+        Run(job, self.log(job), self).execute(environment, self.stopping)
         self.running.remove(job.name)
-        if self.stopping.is_set():
-            return
-        failed = any(result.outcome == Outcome.FAILED for result in results)
-        self.finish(job, results, f"{time.monotonic() - began:.1f} s" +
-                    (f"; the output is in {os.path.relpath(log)}" if failed else ""))
-        if self.record:
-            self.record.keep(job, results)
 
     def work(self, queue, environment):
         while not self.stopping.is_set():
@@ -89,14 +94,13 @@ class Pool:
 
     def run(self, jobs, environment, lanes=LANES, cores=CORES):
         """Starts the jobs in their order: those with servers in `lanes`, the others on `cores`."""
-        self.done, self.total = 0, len(jobs)
+        jobs = [job for job in jobs if job.tests or not self.passed_before(job.name, [job.name])]
+        self.done, self.total = 0, sum(len(job.tests) or 1 for job in jobs)
         serving = collections.deque(job for job in jobs if job.has_servers)
         computing = collections.deque(job for job in jobs if not job.has_servers)
         with concurrent.futures.ThreadPoolExecutor(lanes + cores) as threads:
             try:
-                workers = [threads.submit(self.work, serving,
-                                          environment | {"RAFTMQ_LANE": str(lane)})
-                           for lane in range(lanes)]
+                workers = [threads.submit(self.work, serving, environment) for _ in range(lanes)]
                 workers += [threads.submit(self.work, computing, environment)
                             for _ in range(cores)]
                 while concurrent.futures.wait(workers, timeout=1).not_done:

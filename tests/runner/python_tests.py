@@ -1,83 +1,73 @@
-"""Runs tests of unittest, and prints each result as one marked line as soon as it is known.
+"""Asks pytest which Python tests there are, and makes the job that runs some of them."""
 
-    python_tests.py MODULE[.CLASS[.TEST]]    in the module's folder
-"""
-
+import dataclasses
+import functools
 import json
 import os
+import subprocess
 import sys
-import unittest
-from pathlib import Path
 
-from tally import Outcome
+from tests.runner.jobs import Job
+from tests.runner.workshop import CannotRun
+from tests.testkit.paths import BUILD, ROOT, TESTS
+from tests.testkit.results import MARK, name_of
 
-MARK = "\x1e"  # Begins a line of JSON, among whatever else the tests print.
-END = f"{MARK}end"
-LEFT = "left to the long tier"  # The reason that tests/integration/tier.py gives.
-
-
-def name_of(test):
-    """A failed fixture is described as "setUpClass (module.Class)"."""
-    return test.id().split("(")[-1].rstrip(")") if " (" in test.id() else test.id()
+NONE_COLLECTED = 5  # An exit status of pytest.
+# Other plugins on this machine stay out, and bytecode stays out of the source tree.
+ENVIRONMENT = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONDONTWRITEBYTECODE": "",
+               "PYTHONPYCACHEPREFIX": str(BUILD / "pycache")}
+PLUGINS = ("-p", "xdist", "-p", "timeout")
 
 
-class Reporter(unittest.TestResult):
-    """A test counts once, however many of its subtests and cleanups fail."""
+@dataclasses.dataclass(frozen=True)
+class Case:
+    node_id: str  # pytest's name, below the folder of the tests.
+    markers: frozenset
 
-    def __init__(self, loaded):
-        super().__init__()
-        self.loaded = loaded
-        self.current = None
-        self.outcome = None
-        self.details = []
+    @property
+    def name(self):
+        return name_of(self.node_id)
 
-    def emit(self, name, outcome, detail):
-        if name.startswith("unittest.loader."):  # The import failed, or the name is unknown.
-            name = self.loaded
-        sys.stdout.flush()
-        os.write(1, f"\n{MARK}{json.dumps([name, outcome, detail])}\n".encode())
-
-    def note(self, test, outcome, detail):
-        if outcome == Outcome.FAILED:
-            self.failures.append((test, detail))  # A shared cluster then keeps its logs.
-        if self.current is None:  # The fixture of a class or module.
-            self.emit(name_of(test), outcome, detail)
-        elif outcome == Outcome.FAILED:
-            self.details = [*(self.details if self.outcome == outcome else []), detail]
-            self.outcome = outcome
-        elif self.outcome in (Outcome.PASSED, Outcome.LEFT):
-            self.outcome, self.details = outcome, [detail]
-
-    def startTest(self, test):
-        print(f"{test.id()} ...", flush=True)
-        self.current, self.outcome, self.details = test, Outcome.PASSED, []
-
-    def stopTest(self, test):
-        if self.current is not None:  # Python 3.12.1 does not start a test that it skips.
-            self.emit(test.id(), self.outcome, "\n".join(self.details))
-        self.current = None
-
-    def addFailure(self, test, err):
-        self.note(test, Outcome.FAILED, self._exc_info_to_string(err, test))
-
-    addError = addFailure
-
-    def addSubTest(self, test, subtest, err):
-        if err is not None:
-            self.note(test, Outcome.FAILED, f"{subtest}\n{self._exc_info_to_string(err, test)}")
-
-    def addSkip(self, test, reason):
-        self.note(test, Outcome.LEFT if reason == LEFT else Outcome.SKIPPED, reason)
-
-    def addUnexpectedSuccess(self, test):
-        self.note(test, Outcome.FAILED, "it passed, although it is expected to fail")
+    @property
+    def module(self):
+        return self.name.partition(".")[0]
 
 
-def main(name):
-    sys.path[0] = str(Path.cwd())
-    unittest.TestLoader().loadTestsFromName(name).run(Reporter(name))
-    print(f"\n{END}", flush=True)
+@functools.cache
+def python():
+    """Debian's Python comes first: one from pyenv or a venv does not see Debian's packages."""
+    for program in filter(os.path.exists, ["/usr/bin/python3", sys.executable]):
+        if subprocess.run([program, "-c", "import pytest_timeout, xdist"], capture_output=True,
+                          check=False).returncode == 0:
+            return program
+    raise CannotRun("the Python tests need pytest, pytest-timeout and pytest-xdist; "
+                    "run deploy/install-packages test")
 
 
-if __name__ == "__main__":
-    main(*sys.argv[1:])
+def pytest(*arguments):
+    return [python(), "-m", "pytest", *PLUGINS, "--marked-lines", "--quiet", *arguments]
+
+
+def collect(modules, folder=TESTS):
+    """The tests of these modules, which are named as FOLDER/MODULE."""
+    done = subprocess.run(
+        pytest("--collect-only", "-qq", *(folder / f"{module}.py" for module in modules)),
+        cwd=ROOT, env=os.environ | ENVIRONMENT, capture_output=True, text=True, check=False)
+    lines = done.stdout.split("\n")
+    if done.returncode not in (0, NONE_COLLECTED):
+        said = "\n".join(line for line in lines if line and not line.startswith(MARK))
+        raise CannotRun(f"pytest could not load the tests:\n{said}\n{done.stderr}")
+    listed = (json.loads(line[1:]) for line in lines if line.startswith(MARK))
+    cases = [Case(node_id, frozenset(markers)) for node_id, markers in listed]
+    if empty := set(modules) - {case.module for case in cases}:
+        raise CannotRun(f"{min(empty)} has no test; the name of a test begins with test_")
+    return cases
+
+
+def job(name, cases, workers, *options, folder=TESTS, **environment):
+    """Each worker takes whole modules, so that their tests can share a cluster."""
+    workers = min(workers, len({case.module for case in cases}))
+    command = pytest(f"--numprocesses={workers}", "--max-worker-restart=0", "-rP", *options,
+                     *(f"{folder}/{case.node_id}" for case in cases))
+    return Job(name, command, environment=ENVIRONMENT | environment, has_servers=True,
+               tests=[case.name for case in cases])

@@ -1,10 +1,8 @@
-"""Which jobs of the long tier have passed, and at which commit, so that a run can be resumed."""
+"""Which tests of the long tier have passed, and at which commit, so that a run can resume."""
 
-import json
 import subprocess
 
-from jobs import ROOT
-from tally import Outcome, Result
+from tests.testkit.paths import ROOT
 
 
 def current_commit():
@@ -16,29 +14,24 @@ def current_commit():
 
 
 class Record:
-    """One file for each job in `folder`. Deleting a file makes a resumed run repeat that job."""
+    """One file for each test in `folder`. Deleting a file makes a resumed run repeat that test."""
 
     def __init__(self, folder, resume):
         self.folder = folder
         self.resume = resume
         self.commit = current_commit()
 
-    def file(self, job):
-        return self.folder / f"{job.name}.json"
+    def file(self, name):
+        return self.folder / f"{name}.passed"
 
-    def passed(self, job):
-        """The commit and the results of an earlier run that this one may use, or None."""
-        if not self.resume or not self.file(job).exists():
-            return None
-        earlier = json.loads(self.file(job).read_text())
-        return earlier["commit"], [Result(name, Outcome.PASSED) for name in earlier["passed"]]
+    def passed(self, name):
+        """The commit of an earlier pass that this run may use, or None."""
+        file = self.file(name)
+        return file.read_text().strip() if self.resume and file.exists() else None
 
-    def forget(self, job):
-        self.file(job).unlink(missing_ok=True)
+    def forget(self, name):
+        self.file(name).unlink(missing_ok=True)
 
-    def keep(self, job, results):
-        """Only a job of which nothing failed or was skipped is recorded."""
-        if job.is_recorded and all(result.outcome == Outcome.PASSED for result in results):
-            self.file(job).parent.mkdir(parents=True, exist_ok=True)
-            self.file(job).write_text(json.dumps(
-                {"commit": self.commit, "passed": [result.name for result in results]}))
+    def keep(self, name):
+        self.file(name).parent.mkdir(parents=True, exist_ok=True)
+        self.file(name).write_text(f"{self.commit}\n")

@@ -1,17 +1,12 @@
 """Counts results, and writes the summary at the end of a run."""
 
 import dataclasses
-import enum
+import shlex
 import textwrap
 
+from tests.testkit.results import Outcome
+
 DETAIL_LINES = 12
-
-
-class Outcome(enum.StrEnum):
-    PASSED = "passed"
-    FAILED = "failed"
-    SKIPPED = "skipped"  # This host lacks a tool, a download or a privilege.
-    LEFT = "left"  # To the long tier.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -19,6 +14,7 @@ class Result:
     name: str  # As tests/run takes it, to run this test alone.
     outcome: Outcome
     detail: str = ""  # The output of a failure, or the reason for a skip.
+    seconds: float = 0
 
 
 def strictly(result):
@@ -46,8 +42,9 @@ class Tally:
         passed, failed, skipped, left = map(self.having, Outcome)
         lines = [f"SKIP {result.name}: {result.detail}" for result in skipped]
         for result in failed:
+            name = result.name.removeprefix("pytest/").removeprefix("exclusive/")
             lines += [f"FAIL {result.name}", excerpt(result.detail),
-                      f"  To repeat it: {command} {result.name}"]
+                      f"  To repeat it: {command} {shlex.quote(name)}"]
         if left:
             lines.append(f"{len(left)} more tests of these modules run with --long.")
         lines.append(f"{len(passed)} passed, {len(failed)} failed" +

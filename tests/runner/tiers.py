@@ -1,4 +1,4 @@
-"""What each tier runs. docs/internals/testing.md explains the choice."""
+"""What each tier runs. Python tests choose their tier with the markers in tests/pytest.ini."""
 
 import enum
 
@@ -19,24 +19,6 @@ PARTS = {
 
 # The build that real processes and unit tests come from.
 PRESET = {Tier.QUICK: "quick", Tier.CI: "dev", Tier.LONG: "dev"}
-
-# These need no root, no git history and no download. The CI tier runs every module.
-QUICK_INTEGRATION = (
-    "test_failover", "test_cli", "test_cluster_init", "test_tls", "test_delay", "test_lmq",
-    "test_idempotent", "test_twins", "test_access", "test_crashes")
-
-# These need no client but those of `tests/interop/install --ci`.
-CI_INTEROP = (
-    "test_java_550", "test_java_consumers.Java550", "test_grpc.Python", "test_java_pop.JavaPop550",
-    "test_grpc_running_info",
-    "test_grpc.WithCredentials.test_python", "test_grpc_types.Python", "test_agent_grpc",
-    "test_client_failover.Audit", "test_compatibility", "test_example_checker", "test_host_names",
-    "test_fifo_finding")
-
-# These run after the others, one at a time. They require that no call of six clients exceeds its
-# deadline of 3 s, which takes both cores of a small machine.
-# A starved host would also lose its floating address.
-ALONE = ("interop/test_client_failover", "integration/test_floating")
 
 # Arguments of tests/sim/seeds.py. Without --first, fresh, mixed and repeat take fresh seeds.
 SEEDS = {
@@ -68,6 +50,7 @@ SEEDS = {
         "sim/cluster_archive": "archive",
     },
 }
+ALL_SEEDS = {name: words for table in SEEDS.values() for name, words in table.items()}
 FAULT_SEED = 1
 
 # Variables that tests read, unless the user has set them: (in the long tier, otherwise).

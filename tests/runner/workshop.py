@@ -4,9 +4,9 @@ import json
 import subprocess
 import tempfile
 
-from jobs import ROOT, UNAVAILABLE, Job
+from tests.runner.jobs import UNAVAILABLE, Job
+from tests.testkit.paths import BUILD, ROOT
 
-BUILD = ROOT / "build"
 BY_NAME_ONLY = {("dev", "sim_cluster_checked")}  # "all" leaves it out.
 CTEST_PROPERTIES = {"LABELS", "SKIP_RETURN_CODE", "TIMEOUT", "WORKING_DIRECTORY"}
 

@@ -35,10 +35,10 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "slice"))
+sys.path.insert(0, os.path.join(HERE, "..", ".."))
 
 from chunk_record import resumed
-from tree_hash import first_seed
+from tests.slice.tree_hash import first_seed
 
 CORPUS = os.path.join(HERE, "corpus", "seeds.txt")
 YEAR_SECONDS = 365.25 * 24 * 3600

@@ -19,7 +19,8 @@ import time
 import tomllib
 from pathlib import Path
 
-from tree_hash import ROOT, pick
+from tests.slice.tree_hash import pick
+from tests.testkit.paths import ROOT
 
 COUNT = 4
 KILLER_SECONDS = 400

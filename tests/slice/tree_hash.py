@@ -9,13 +9,9 @@ RAFTMQ_TREE_HASH, which may be any text, replaces it.
 import hashlib
 import os
 import subprocess
-import sys
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests" / "tidy"))
-
-import worktree
+from tests.testkit.paths import ROOT
+from tests.tidy import worktree
 
 
 def names():

@@ -6,12 +6,12 @@ import threading
 import time
 from pathlib import Path
 
-from agent import Agent
-from audit import STUCK_MS, Audit
-from cluster import wait_for
-from deployment import FirstSite
-from plan import KIB, ORDERED_PER_SECOND, Plan
-from secured import secret_of
+from tests.interop.agent import Agent
+from tests.soak.audit import STUCK_MS, Audit
+from tests.soak.deployment import FirstSite
+from tests.soak.plan import KIB, ORDERED_PER_SECOND, Plan
+from tests.testkit.cluster import wait_for
+from tests.testkit.clusters.secured import secret_of
 
 HERE = Path(__file__).resolve().parent
 VERSION = "5.5.0"

@@ -3,17 +3,18 @@
 import contextlib
 import http.client
 import json
-import os
 import re
 import shutil
 import signal
 from pathlib import Path
 
-import released
-from cluster import FEATURE_LEVEL, wait_for
-from operations import call
-from secured import Signed
-from written_cluster import ROUTE, WrittenCluster
+from tests.testkit.clients.operations import call
+from tests.testkit.cluster import FEATURE_LEVEL, wait_for
+from tests.testkit.clusters import released
+from tests.testkit.clusters.secured import Signed
+from tests.testkit.clusters.written import WrittenCluster
+from tests.testkit.codes import Request
+from tests.testkit.lane import lane
 
 GROUPS = "broker-a", "broker-b"
 RELEASED_LEVEL = 3
@@ -137,7 +138,7 @@ class FirstSite(Site):
         """A late reader would miss the queues of a broker group that has yet to register."""
         def registered() -> bool:
             with self.open(f"{self.host(number)}:9876") as nameserver:
-                frame = call(nameserver, ROUTE, expect=None, topic="Plain")
+                frame = call(nameserver, Request.GET_ROUTEINFO_BY_TOPIC, expect=None, topic="Plain")
             return frame.code == 0 and len(json.loads(frame.body)["queueDatas"]) == self.group_count
 
         wait_for(f"the routes of nameserver {number}", registered, SECONDS)
@@ -147,7 +148,7 @@ class FirstSite(Site):
         (secret,) = re.findall(r'secretKey: "(.*)"', credentials)
         for broker in GROUPS:
             with Signed(self.routed(broker), "admin", secret) as connection:
-                call(connection, "SET_MESSAGE_REQUEST_MODE",
+                call(connection, Request.SET_MESSAGE_REQUEST_MODE,
                      {"topic": topic, "consumerGroup": group, "mode": "POP"})
 
 
@@ -157,7 +158,7 @@ class Standby(Site):
     def __init__(self, source: FirstSite) -> None:
         super().__init__(source.settings)
         self.source = source
-        self.network = f"127.0.{30 + int(os.environ.get('RAFTMQ_LANE', '0'))}"
+        self.network = f"127.0.{30 + lane()}"
 
     def write_files(self, cli_program: str) -> None:
         super().write_files(cli_program)

@@ -5,10 +5,10 @@ import signal
 import time
 from collections.abc import Callable
 
-from archives import DirectoryArchive
-from clients import SPREAD_TOPICS, Clients
-from cluster import NotInTime
-from deployment import GROUPS, FirstSite
+from tests.soak.clients import SPREAD_TOPICS, Clients
+from tests.soak.deployment import GROUPS, FirstSite
+from tests.testkit.archive.archives import DirectoryArchive
+from tests.testkit.cluster import NotInTime
 
 # Node 1 and nameserver 1 never restart and keep their work, so that a leak can accumulate.
 MORTAL_NODES = 2, 3, 4

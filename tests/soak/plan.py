@@ -2,7 +2,9 @@
 
 from dataclasses import dataclass
 
-KIB, MIB = 1 << 10, 1 << 20
+from tests.testkit.sizes import MIB
+
+KIB = 1 << 10
 ORDERED_PER_SECOND = 10
 
 

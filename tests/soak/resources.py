@@ -9,13 +9,13 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from archives import DirectoryArchive
-from clients import Clients
-from deployment import GROUPS, Site
-from growth import LEAST_SAMPLES, keeps_growing
-from machine import tasks
-from plan import MIB
-from store_rows import slow_bytes
+from tests.bench.machine import tasks
+from tests.soak.clients import Clients
+from tests.soak.deployment import GROUPS, Site
+from tests.soak.growth import LEAST_SAMPLES, keeps_growing
+from tests.soak.store_rows import slow_bytes
+from tests.testkit.archive.archives import DirectoryArchive
+from tests.testkit.sizes import MIB
 
 # Growth below this is noise. Disks fill and empty by segments of 64 MiB.
 SLACK = {"memory MiB": 16, "descriptors": 8, "threads": 4, "store MiB": 32, "log MiB": 256,

@@ -8,14 +8,14 @@ import traceback
 from collections.abc import Callable
 from pathlib import Path
 
-import servers
-from archives import DirectoryArchive
-from clients import Clients
-from cluster import NotInTime, wait_for
-from deployment import SECONDS, FirstSite, Site, Standby
-from events import Events
-from plan import KIB, Plan
-from resources import Resources, trimmed_segments
+from tests.soak.clients import Clients
+from tests.soak.deployment import SECONDS, FirstSite, Site, Standby
+from tests.soak.events import Events
+from tests.soak.plan import KIB, Plan
+from tests.soak.resources import Resources, trimmed_segments
+from tests.testkit import servers
+from tests.testkit.archive.archives import DirectoryArchive
+from tests.testkit.cluster import NotInTime, wait_for
 
 # A run in which one of these never happened has not tested what it claims to.
 REQUIRED = ("got plain", "got batch", "got ordered", "got delayed", "got transaction",

@@ -1,4 +1,4 @@
-/* Runs many light applications; tests/integration/fleet_load.py drives it.
+/* Runs many light applications; tests/testkit/clients/fleet_load.py drives it.
  *
  *   fleet_client NAMESERVER USER SECRET INSTANCES NUMBER:TOPIC:ORDERLY...
  *

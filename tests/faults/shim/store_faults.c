@@ -2,7 +2,7 @@
  * on the store, gives the disk a size and sets the wall clock off. It also works beside a sanitizer
  * and the power-cut shim.
  *
- * RAFTMQ_STORE_FAULTS names the control file, which tests/integration/store_faults.py changes while
+ * RAFTMQ_STORE_FAULTS names the control file, which tests/testkit/hosts/store_faults.py changes while
  * the process runs; RAFTMQ_FAULT_ROOT names the data directory. */
 #include <dlfcn.h>
 #include <errno.h>

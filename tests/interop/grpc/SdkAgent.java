@@ -9,7 +9,7 @@ import org.apache.rocketmq.client.apis.consumer.*;
 import org.apache.rocketmq.client.apis.message.*;
 import org.apache.rocketmq.client.apis.producer.*;
 
-/** Drives the Java SDK at its defaults, which include TLS. See Sdk in ../grpc_cluster.py. */
+/** Drives the Java SDK at its defaults, which include TLS. See Sdk in tests/testkit/stock/grpc_sdks.py. */
 public class SdkAgent {
     static final ClientServiceProvider SDK = ClientServiceProvider.loadService();
     static final Map<String, TransactionResolution> OUTCOMES = new ConcurrentHashMap<>();

@@ -8,17 +8,16 @@ import hashlib
 import random
 import time
 
-from protocol_tests import handle_of
 from rocketmq.grpc_protocol import definition_pb2 as pb
-from sides import BROKERS, DELETE_ROUTE, DELETE_TOPIC, PATIENCE, READ, WRITE, bodies, name_of
 
-# isort: split
-from cluster import wait_for
-from tier import by_tier
+from tests.interop.grpc.protocol_tests import handle_of
+from tests.interop.grpc.sides import BROKERS, PATIENCE, READ, WRITE, bodies, name_of
+from tests.testkit.cluster import wait_for
+from tests.testkit.codes import Request
+from tests.testkit.tier import by_tier
 
 A, B = BROKERS
 HOUR = 3600
-WIPE_WRITE_PERM, ADD_WRITE_PERM = 205, 327
 
 
 def at(seconds):
@@ -293,8 +292,8 @@ def dead_letters(side):
         for message in peer.round([A]):
             seen.append(message.system_properties.delivery_attempt)
             peer.change(message, 1)
-        return side.nameserver(105, topic="%DLQ%doomed").code == 0 and side.stored(
-            A, "%DLQ%doomed", 1)
+        route = side.nameserver(Request.GET_ROUTEINFO_BY_TOPIC, topic="%DLQ%doomed")
+        return route.code == 0 and side.stored(A, "%DLQ%doomed", 1)
 
     yield "dead letters", wait_for("a dead letter", buried, 2 * PATIENCE)
     yield "attempts before a dead letter", seen
@@ -434,8 +433,8 @@ def deleted_topic(side):
     side.store(A, "reborn", "old-0", "old-1")
     for message in peer.collect(2, brokers=[A]):
         peer.acknowledge(message)
-    side.on([A], DELETE_TOPIC, topic="reborn")
-    side.nameserver(DELETE_ROUTE, topic="reborn")
+    side.on([A], Request.DELETE_TOPIC_IN_BROKER, topic="reborn")
+    side.nameserver(Request.DELETE_TOPIC_IN_NAMESRV, topic="reborn")
     yield "route of a deleted topic", wait_for(
         "no route", lambda: isinstance(found := peer.route(), str) and found, PATIENCE)
     side.put_topic("reborn", on=[A], read=1, write=1)
@@ -462,12 +461,12 @@ def wiped_broker(side):
     peer.send()
     wait_for("the index", lambda: sum(side.stored(broker, "wiped") for broker in BROKERS))
     before = side.stored(A, "wiped")
-    side.nameserver(WIPE_WRITE_PERM, brokerName=A)
+    side.nameserver(Request.WIPE_WRITE_PERM_OF_BROKER, brokerName=A)
     yield "route after wipeWritePerm", wait_for("the new route", lambda: (
         found := peer.route())[0][2] == "READ" and found, PATIENCE)
     statuses = {peer.attempt(peer.message()) for _ in range(8)}
     yield "sends after wipeWritePerm", (sorted(statuses), side.stored(A, "wiped") - before)
-    side.nameserver(ADD_WRITE_PERM, brokerName=A)
+    side.nameserver(Request.ADD_WRITE_PERM_OF_BROKER, brokerName=A)
     wait_for("a send to that broker",
              lambda: peer.send() and side.stored(A, "wiped") > before, PATIENCE)
 

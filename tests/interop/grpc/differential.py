@@ -11,20 +11,18 @@ import sys
 import time
 import traceback
 
-from cases import PHASES
-from sides import BROKERS, Side
-
-# isort: split
-from apache_proxy import ApacheProxy
-from grpc_cluster import SecuredGrpcCluster
-from grpc_differences import INTENDED
+from tests.interop.grpc.cases import PHASES
+from tests.interop.grpc.sides import BROKERS, Side
+from tests.testkit.apache.apache_proxy import ApacheProxy
+from tests.testkit.apache.grpc_differences import INTENDED
+from tests.testkit.cluster import Cluster
 
 
-class Raftmq(SecuredGrpcCluster):
+class Raftmq(Cluster):
     """One node, because an election beside four busy JVMs would repeat sends at random."""
 
     def __init__(self):
-        super().__init__(1, list(BROKERS), settings={
+        super().__init__(1, list(BROKERS), secured=True, grpc=True, settings={
             "logSizeMax": "64MiB", "checkpointIntervalMs": 200, "diskStallTimeoutMs": 60000})
 
     def open(self, address, timeout=60.0):

@@ -22,15 +22,12 @@ from google.protobuf import descriptor_pb2, descriptor_pool
 from rocketmq.grpc_protocol import definition_pb2 as pb
 from rocketmq.grpc_protocol import service_pb2, service_pb2_grpc
 
-# isort: split
-from grpc_cluster import HERE, GrpcCluster, SecuredGrpcCluster
-
-# isort: split
-import remoting
-from cluster import wait_for
-from secured import secret_of
-from tier import by_tier, long_only
-from web import WebCluster
+from tests.integration import remoting
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.clusters.secured import secret_of
+from tests.testkit.codes import Request
+from tests.testkit.paths import ROOT
+from tests.testkit.tier import LEFT, LONG, by_tier
 
 SERVICE = service_pb2.DESCRIPTOR.services_by_name["MessagingService"]
 ENDPOINTS = {"scheme": pb.IPv4, "addresses": [{"host": "127.0.0.1", "port": 1}]}
@@ -145,7 +142,7 @@ def handle_of(message):
 class Schema(unittest.TestCase):
     def test_every_field_matches_the_sdk(self):
         compiled = subprocess.check_output(["protoc-c", "-o/dev/stdout", "messaging.proto"],
-                                           cwd=HERE.parents[1] / "broker/grpc")
+                                           cwd=ROOT / "broker/grpc")
         pool = descriptor_pool.DescriptorPool()
         pool.Add(descriptor_pb2.FileDescriptorSet.FromString(compiled).file[0])
         ours = pool.FindFileByName("messaging.proto").message_types_by_name
@@ -182,7 +179,7 @@ class Schema(unittest.TestCase):
 class Rpcs(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(SecuredGrpcCluster(settings={
+        cls.cluster = cls.enterClassContext(Cluster(secured=True, grpc=True, settings={
             "leaderBalanceDelayMs": 0, "electionTimeoutMs": 1000, "leaderWaitMs": 2500,
             "diskStallTimeoutMs": 60000}))
         cls.cluster.wait_ready()
@@ -219,7 +216,7 @@ class Rpcs(unittest.TestCase):
         self.one.send(b"last", **due)
         self.assertEqual(self.receive_through_last(), [b"last"])
 
-    @long_only
+    @unittest.skipUnless(LONG, LEFT)
     def test_ids_and_handles_outlive_their_node(self):
         self.one.send(b"plain")
         half = self.one.send(b"half", message_type=pb.TRANSACTION)
@@ -258,7 +255,8 @@ class Rpcs(unittest.TestCase):
         stream.cancel()
         with self.cluster.connect("broker-a") as connection:
             wait_for("the producer to leave", lambda: connection.invoke(
-                204, {"producerGroup": self.topic}, expect=None).code != 0)
+                Request.GET_PRODUCER_CONNECTION_LIST, {"producerGroup": self.topic},
+                expect=None).code != 0)
 
     def pending(self):
         return self.topic in self.cluster.cli("txn", "list", "--state", "pending", "-ojson")
@@ -266,7 +264,8 @@ class Rpcs(unittest.TestCase):
     def test_messages_cross_between_protocols(self):
         pairs = {"UNIQ_KEY": "A" * 32, "TAGS": "标签", "KEYS": "a b", "note": "x\n\0é"}
         with self.cluster.connect("broker-b") as connection:
-            connection.invoke(310, remoting.send_fields(self.topic, 1, pairs) | {"f": "1"},
+            connection.invoke(Request.SEND_MESSAGE_V2,
+                              remoting.send_fields(self.topic, 1, pairs) | {"f": "1"},
                               zlib.compress(b"text" * 2000))
         (message,) = self.one.receive()
         system = message.system_properties
@@ -285,7 +284,8 @@ class Rpcs(unittest.TestCase):
             waiting = self.one.poll(filter_expression={"type": pb.SQL, "expression": "size > 5"})
             with self.cluster.connect(group) as connection:
                 for size in "3", "7":
-                    connection.invoke(310, remoting.send_fields(self.topic, 2, {"size": size}),
+                    connection.invoke(Request.SEND_MESSAGE_V2,
+                                      remoting.send_fields(self.topic, 2, {"size": size}),
                                       size.encode())
             self.assertEqual(b"".join(frame.message.body for frame in waiting), b"7")
 
@@ -346,7 +346,8 @@ class Rpcs(unittest.TestCase):
         self.cluster.cli("group", "create", self.topic, "-r0")
         with self.cluster.connect("broker-b") as connection:
             for _ in range(7):
-                connection.invoke(310, remoting.send_fields(self.topic, 1, {}) | {"f": "1"},
+                connection.invoke(Request.SEND_MESSAGE_V2,
+                                  remoting.send_fields(self.topic, 1, {}) | {"f": "1"},
                                   zlib.compress(bytes(4000000)))
         batches = self.one.receive(), self.three.receive()
         self.assertEqual([[message.system_properties.delivery_attempt for message in batch]
@@ -369,10 +370,10 @@ class Rpcs(unittest.TestCase):
                     if queue.permission == pb.READ_WRITE}
 
         def wiped():
-            tell_nameservers(205)
+            tell_nameservers(Request.WIPE_WRITE_PERM_OF_BROKER)
             return writable() == {"broker-b", "broker-c"}
 
-        self.addCleanup(tell_nameservers, 327)
+        self.addCleanup(tell_nameservers, Request.ADD_WRITE_PERM_OF_BROKER)
         self.cluster.cli("topic", "create", self.topic, "-q2")
         wait_for("the route", wiped)
         for number in range(12):
@@ -389,7 +390,7 @@ class Rpcs(unittest.TestCase):
         self.one.call("NotifyClientTermination")
         self.assertEqual(self.two.receive(20)[0].system_properties.delivery_attempt, 2)
 
-    @long_only
+    @unittest.skipUnless(LONG, LEFT)
     def test_a_deleted_users_message_is_returned(self):
         self.cluster.add_user("leaving", "Sub", f"Topic:{self.topic}", f"Group:{self.topic}")
         leaving = self.client(1, "leaving")
@@ -467,13 +468,14 @@ class Rpcs(unittest.TestCase):
         self.one.send(largest)
         self.assertTrue(b"".join(frame.message.body for frame in waiting) == largest)
 
-    @long_only
+    @unittest.skipUnless(LONG, LEFT)
     def test_a_client_that_does_not_read_is_bounded(self):
         def delivered():
             total = 0
             for group in self.cluster.group_names:
                 with self.cluster.connect(group) as connection:
-                    table = json.loads(connection.invoke(28).body)["table"]
+                    table = json.loads(
+                        connection.invoke(Request.GET_BROKER_RUNTIME_INFO).body)["table"]
                 total += int(table["msgGetTotalTodayNow"])
             return total
         self.one.send(bytes(4 << 20))
@@ -531,13 +533,10 @@ class Rpcs(unittest.TestCase):
                 self.assertEqual(raw.status(), code)
 
 
-class WatchedCluster(WebCluster, GrpcCluster):
-    pass
-
-
 class Operation(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(WatchedCluster(settings={"leaderWaitMs": 500}))
+        self.cluster = self.enterContext(Cluster(http=True, grpc=True,
+                                                 settings={"leaderWaitMs": 500}))
         self.cluster.wait_ready()
         self.cluster.create_topic("T")
         self.client = Client(self.cluster.endpoints(1), "T")
@@ -586,7 +585,7 @@ class BusyClient(unittest.TestCase):
     GROUP, RUNTIME_INFO, BATCH = "broker-a", 28, 64
 
     def setUp(self):
-        self.cluster = self.enterContext(SecuredGrpcCluster(3, 1, settings={
+        self.cluster = self.enterContext(Cluster(3, 1, secured=True, grpc=True, settings={
             "leaderBalanceDelayMs": 0, "leaderWaitMs": 2500, "transactionTimeOut": 60000}))
         self.cluster.wait_ready()
         for topic in "T", "idle", "other":
@@ -658,13 +657,13 @@ class BusyClient(unittest.TestCase):
         self.check(lambda _: self.cluster.transfer(self.GROUP), lambda _: None)
 
 
-@long_only
+@unittest.skipUnless(LONG, LEFT)
 class OtherNodes(unittest.TestCase):
     def test_a_node_serves_a_group_that_it_does_not_host(self):
-        with GrpcCluster(1, ["far"]) as far:
+        with Cluster(1, ["far"], grpc=True) as far:
             far.wait_ready()
             far.create_topic("T")
-            with GrpcCluster(1, ["near"], 0, {"namesrvAddr": far.namesrv}) as near:
+            with Cluster(1, ["near"], 0, {"namesrvAddr": far.namesrv}, grpc=True) as near:
                 client = Client(near.endpoints(), "T")
                 self.addCleanup(client.channel.close)
                 wait_for("the route", lambda: client.call("QueryRoute").status.code == pb.OK)

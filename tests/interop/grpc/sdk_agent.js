@@ -1,4 +1,4 @@
-// Drives the Node.js SDK. See Sdk in ../grpc_cluster.py.
+// Drives the Node.js SDK. See Sdk in tests/testkit/stock/grpc_sdks.py.
 "use strict";
 const readline = require("node:readline");
 const { setTimeout: sleep } = require("node:timers/promises");

@@ -1,4 +1,4 @@
-"""Drives the Python SDK. See Sdk in ../grpc_cluster.py."""
+"""Drives the Python SDK. See Sdk in tests/testkit/stock/grpc_sdks.py."""
 
 import os
 import sys

@@ -4,17 +4,15 @@ import json
 import time
 
 import grpc
-from protocol_tests import Client, handle_of
 from rocketmq.grpc_protocol import definition_pb2 as pb
 
-# isort: split
-from cluster import wait_for
-from operations import call
-from remoting import send_fields
+from tests.integration.remoting import send_fields
+from tests.interop.grpc.protocol_tests import Client, handle_of
+from tests.testkit.clients.operations import call
+from tests.testkit.cluster import wait_for
+from tests.testkit.codes import Request
 
 BROKERS = ("broker-a", "broker-b")
-UPDATE_TOPIC, UPDATE_GROUP, DELETE_TOPIC, DELETE_ROUTE, MIN_OFFSET = 17, 200, 215, 216, 31
-GET_GROUP = 352
 READ, WRITE = 4, 2
 PATIENCE = 90  # Seconds that a case waits for something that must happen.
 
@@ -152,12 +150,13 @@ class Side:
 
     def put_topic(self, name, kind="NORMAL", on=BROKERS, read=2, write=2, perm=READ | WRITE):
         attributes = {"attributes": f"+message.type={kind}"} if kind else {}
-        self.on(on, UPDATE_TOPIC, topic=name, defaultTopic="TBW102", readQueueNums=read,
+        self.on(on, Request.UPDATE_AND_CREATE_TOPIC, topic=name, defaultTopic="TBW102",
+                readQueueNums=read,
                 writeQueueNums=write, perm=perm, topicFilterType="SINGLE_TAG", order=False,
                 **attributes)
 
         def routed():
-            text = self.nameserver(105, topic=name).body.decode()
+            text = self.nameserver(Request.GET_ROUTEINFO_BY_TOPIC, topic=name).body.decode()
             queues = json.loads(text[text.index('"queueDatas":') + 13:].split("]")[0] + "]"
                                 ) if text else []
             return set(on) <= {each["brokerName"] for each in queues if (
@@ -170,11 +169,12 @@ class Side:
                 queue.broker.name for queue in peer.call("QueryRoute").message_queues}, PATIENCE)
 
     def put_group(self, name, on=BROKERS, **config):
-        self.on(on, UPDATE_GROUP, {"groupName": name, **config})
+        self.on(on, Request.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, {"groupName": name, **config})
 
     def group(self, name):
         with self.system.connect(BROKERS[0]) as connection:
-            return json.loads(call(connection, GET_GROUP, group=name).body)
+            return json.loads(call(connection, Request.GET_SUBSCRIPTIONGROUP_CONFIG,
+                                   group=name).body)
 
     def peer(self, name, group=None):
         return Peer(self, name, group)
@@ -195,7 +195,8 @@ class Side:
 
     def stored(self, broker, topic, queues=2):
         with self.system.connect(broker) as connection:
-            return sum(int(call(connection, 30, topic=topic, queueId=queue).fields["offset"])
+            return sum(int(call(connection, Request.GET_MAX_OFFSET, topic=topic,
+                                queueId=queue).fields["offset"])
                        for queue in range(queues))
 
     def trim(self, broker, topic):
@@ -206,4 +207,5 @@ class Side:
             for _ in range(35):
                 connection.send(send_fields("filler", 0, {}), bytes(4_000_000))
             wait_for("retention", lambda: call(
-                connection, MIN_OFFSET, topic=topic, queueId=0).fields["offset"] != "0", 180)
+                connection, Request.GET_MIN_OFFSET, topic=topic, queueId=0).fields["offset"] != "0",
+                     180)

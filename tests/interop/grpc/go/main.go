@@ -1,4 +1,4 @@
-// Drives the Go SDK at its defaults, which include TLS. See Sdk in ../../grpc_cluster.py.
+// Drives the Go SDK at its defaults, which include TLS. See Sdk in ../tests/testkit/stock/grpc_sdks.py.
 package main
 
 import (

@@ -1,0 +1,1 @@
+"""The Python tests and benchmarks of raftmq. See README.md."""

@@ -1,0 +1,1 @@
+"""Recorders of what a release stores."""

@@ -1,0 +1,1 @@
+"""Real processes, driven by raw requests and the CLI."""

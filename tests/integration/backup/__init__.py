@@ -1,0 +1,1 @@
+"""Backups to an archive in a directory or in S3."""

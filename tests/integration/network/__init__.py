@@ -1,0 +1,1 @@
+"""Host names, proxies, floating addresses and cut links."""

@@ -1,0 +1,1 @@
+"""Quotas, and the bounds that protect clients from each other."""

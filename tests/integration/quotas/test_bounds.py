@@ -1,0 +1,87 @@
+"""A server at one of its bounds tells the operator, and stays within the operator's reach."""
+
+import contextlib
+import socket
+import unittest
+
+from tests.integration.ports import port_run
+from tests.integration.remoting import Connection, encode
+from tests.testkit.cli.findings import expect_finding
+from tests.testkit.cli.remedies import wait_gone
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.codes import Request
+
+GROUP = "broker-a"
+LEAKER = "127.0.0.9"
+DEGRADED = 5
+
+
+class Bounds(unittest.TestCase):
+    def start(self, cluster: Cluster) -> None:
+        self.cluster = self.enterContext(cluster)
+        self.leaked = self.enterContext(contextlib.ExitStack())
+        cluster.wait_ready()
+        cluster.create_topic("T")
+
+    def leak(self, address: str, count: int) -> None:
+        host, port = address.split(":")
+        for _ in range(count):
+            self.leaked.enter_context(socket.create_connection((host, int(port)), 5, (LEAKER, 0)))
+
+    def expect_reached(self, says: str) -> None:
+        expect_finding(self.cluster, "bound-reached", says=says)
+        self.cluster.cli("cluster", "status", expect=DEGRADED)
+        self.cluster.cli("doctor", expect=DEGRADED)
+
+    def test_connections_of_a_node(self) -> None:
+        self.start(Cluster(nodes=1, groups=1, http=True, settings={"maxConnections": 100}))
+        self.leak(self.cluster.address(1, GROUP), 80)
+        expect_finding(self.cluster, "bound-near", says=f"user is {LEAKER}, with about 80")
+        self.cluster.cli("cluster", "status")
+        self.leak(self.cluster.address(1, GROUP), 25)
+        self.expect_reached("bound of 100 connections (maxConnections)")
+        self.cluster.wait_metric("raftmq_bound_limit", 100, bound="connections")
+        self.leaked.close()
+        wait_gone(self.cluster.cli, "bound-reached")
+        wait_gone(self.cluster.cli, "bound-near")
+        expect_finding(self.cluster)
+
+    def test_connections_of_a_gateway(self) -> None:
+        port = port_run(1)
+        self.start(Cluster(nodes=1, http=True,
+                           settings={"maxConnections": 100, "grpcServerPort": port}))
+        self.leak(f"127.0.0.1:{port}", 100)
+        self.expect_reached("bound of 100 grpc-connections (maxConnections)")
+        self.cluster.settings["maxConnections"] = 200
+        self.cluster.stop(1)
+        self.cluster.start(1)
+        self.cluster.wait_ready()
+        self.leak(f"127.0.0.1:{port}", 100)
+        expect_finding(self.cluster)
+
+    def test_held_pulls(self) -> None:
+        self.start(Cluster(nodes=1, groups=1, http=True, settings={"maxHeldPulls": 10}))
+        pull = {"consumerGroup": "Wide", "topic": "T", "queueId": "0", "queueOffset": "0",
+                "maxMsgNums": "32", "sysFlag": "22", "subscription": "*",  # A lite pull consumer.
+                "suspendTimeoutMillis": "120000"}
+        with Connection(self.cluster.address(1, GROUP)) as consumer:
+            consumer.send_raw(encode(Request.PULL_MESSAGE, pull) * 11)
+            self.assertIn("maxHeldPulls", consumer.receive().remark)
+            self.expect_reached("held-pulls (maxHeldPulls), with 10; the biggest user is Wide")
+            self.cluster.wait_metric("raftmq_bound_used", 10, bound="held-pulls")
+
+    def test_a_full_nameserver_serves_clients_and_brokers(self) -> None:
+        cluster = Cluster(nodes=1, groups=1, http=True)
+        cluster.nameserver_settings["connectionsMax"] = 200
+        self.start(cluster)
+        cluster.stop(1)
+        self.leak(cluster.namesrv, 210)
+        cluster.start(1)
+        cluster.wait_ready()
+        with Connection(cluster.namesrv) as client:
+            for _ in range(5):  # Neither it nor the broker loses its connection to the leak.
+                self.leak(cluster.namesrv, 100)
+                client.invoke(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": "T"})
+            self.expect_reached(f"the biggest user is {LEAKER}")
+        wait_for("the metric", lambda: 'bound="nameserver-connections"} 200'
+                 in cluster.http(0, "/metrics").text)

@@ -1,0 +1,1 @@
+"""Restores, and clusters that go back in time."""

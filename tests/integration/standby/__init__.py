@@ -1,0 +1,1 @@
+"""A standby cluster and its promotion."""

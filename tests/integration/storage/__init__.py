@@ -1,0 +1,1 @@
+"""The log and the store, their faults and their repair."""

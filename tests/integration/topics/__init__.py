@@ -1,0 +1,1 @@
+"""Kinds of topics, their names and their places."""

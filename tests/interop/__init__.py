@@ -1,0 +1,1 @@
+"""Unmodified RocketMQ clients and servers, and other people's tools, beside raftmq."""

@@ -1,0 +1,1 @@
+"""Leaders that are dead, frozen or slow."""

@@ -1,0 +1,1 @@
+"""The findings of `raftmq doctor`, and their remedies."""

@@ -1,0 +1,1 @@
+"""Nodes, replicas and broker groups that come and go."""

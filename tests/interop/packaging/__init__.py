@@ -1,0 +1,1 @@
+"""Builds, packages, images and systemd units."""

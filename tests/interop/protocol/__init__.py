@@ -1,0 +1,1 @@
+"""Requests, their fields, and the clients that send them."""

@@ -1,0 +1,1 @@
+"""Retention, tiered history and full disks."""

@@ -1,0 +1,1 @@
+"""Authentication, access control and the cluster key."""

@@ -1,0 +1,1 @@
+"""Half messages, check-backs and their outcomes."""

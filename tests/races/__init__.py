@@ -1,0 +1,1 @@
+"""Data races in a real cluster."""

@@ -1,0 +1,1 @@
+"""A sample of the long tier, which the tree's hash picks."""

@@ -1,0 +1,1 @@
+"""A cluster that ages under clients, faults and commands."""

@@ -1,0 +1,1 @@
+"""Object stores, and clusters that write to them."""

@@ -1,0 +1,1 @@
+"""Runs the CLI, and does what it advises."""

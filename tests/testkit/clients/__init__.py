@@ -1,0 +1,1 @@
+"""Producers and consumers that send exact requests, the agent, and a browser."""

@@ -1,0 +1,1 @@
+"""The parts of Cluster, and clusters that are configured in other ways."""

@@ -1,0 +1,49 @@
+"""Watches a cluster while its nodes are upgraded."""
+
+import json
+import threading
+
+from tests.integration.remoting import RemotingError, send_fields
+from tests.testkit.cluster import wait_for
+from tests.testkit.codes import Request
+
+
+def levels(cluster):
+    """Waits until the cluster is healthy."""
+    def healthy():
+        said = cluster.cli("cluster", "status", "-o", "json", expect=None)
+        groups = json.loads(said) if said.startswith("[") else []
+        return len(groups) == cluster.group_count and all(g["healthy"] for g in groups) and groups
+
+    return {group["featureLevel"] for group in wait_for("a healthy cluster", healthy, 60)}
+
+
+def state_hashes(cluster, group):
+    """Of all replicas at one log index."""
+    def aligned():
+        replicas = [cluster.status(node, group, hash_too=True) for node in cluster.nodes]
+        return all(replicas) and len({each["appliedIndex"] for each in replicas}) == 1 and replicas
+
+    return {each["stateHash"] for each in wait_for("replicas at one index", aligned)}
+
+
+class Sender(threading.Thread):
+    """Sends to one group through each node in turn, so that both releases forward to each other."""
+
+    def __init__(self, cluster, group):
+        super().__init__(daemon=True)
+        self.cluster, self.group = cluster, group
+        self.acknowledged = []
+        self.stopping = threading.Event()
+
+    def run(self):
+        number = 0
+        while not self.stopping.wait(0.005):
+            number += 1
+            try:
+                with self.cluster.connect(self.group, number % 3 + 1) as connection:
+                    connection.invoke(Request.SEND_MESSAGE_V2, send_fields("T", 0, {}),
+                                      b"%d" % number)
+                self.acknowledged.append(b"%d" % number)
+            except (OSError, RemotingError):
+                continue

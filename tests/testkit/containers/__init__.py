@@ -1,0 +1,1 @@
+"""Images, container runtimes and Kubernetes."""

@@ -1,0 +1,1 @@
+"""Two sites, of which one mirrors the other."""

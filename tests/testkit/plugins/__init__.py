@@ -1,0 +1,1 @@
+"""What the tests add to pytest. tests/conftest.py loads it."""

@@ -1,0 +1,1 @@
+"""Long stories with stock clients: failovers, and the week of a service."""

@@ -1,0 +1,1 @@
+"""RocketMQ's unmodified clients and tools."""
