@@ -1,4 +1,5 @@
-# Finds C-Raft as PkgConfig::RAFT. Older releases are unsafe: see docs/internals/decisions/0002.
+# Finds C-Raft as PkgConfig::RAFT. Older releases are unsafe: see
+# docs/internals/decisions/0002-driving-c-raft.md.
 
 pkg_check_modules(RAFT IMPORTED_TARGET raft>=0.22.1)
 if(NOT RAFT_FOUND)

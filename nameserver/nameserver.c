@@ -108,7 +108,8 @@ enum status nameserver_new(const struct nameserver_options *options, struct name
              RAFTMQ_VERSION);
     if (!nameserver->key_required && !host_is_loopback(host)) {
         log_warn(options->log, "listening beyond loopback without access control",
-                 "anyone who reaches this port can change routes; see docs/security.md");
+                 "anyone who reaches this port can change routes; see "
+                 "docs/reference/security.md#secure-a-running-cluster");
     }
     *out = nameserver;
     return STATUS_OK;

@@ -540,7 +540,8 @@ const char *node_replicas_problem(struct node_replicas *replicas)
     if (replicas->view->plan.overflow == 0 && replicas->removal.problem[0] == '\0' &&
         group_is_quarantined(replicas->options.settings, NULL)) {
         return QUARANTINE " in its data directory holds data of another lineage; save what you "
-                          "need, then delete that directory (docs/recovery.md)";
+                          "need, then delete that directory "
+                          "(docs/reference/recovery.md#the-status-says-data-of-another-lineage)";
     }
     if (replicas->view->plan.overflow == 0) {
         return replicas->removal.problem;

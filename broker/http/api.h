@@ -1,5 +1,5 @@
-/* The JSON API (docs/console.md). It has no authority of its own: it sends ordinary requests to the
- * cluster, signed as the user who logged in. Any thread. */
+/* The JSON API (docs/reference/console.md#json-api). It has no authority of its own: it sends
+ * ordinary requests to the cluster, signed as the user who logged in. Any thread. */
 #ifndef BROKER_HTTP_API_H
 #define BROKER_HTTP_API_H
 

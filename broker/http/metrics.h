@@ -1,4 +1,5 @@
-/* Writes a node's /metrics page. docs/monitoring.md lists the metric families. Any thread. */
+/* Writes a node's /metrics page. docs/reference/monitoring.md lists the metric families. Any
+ * thread. */
 #ifndef BROKER_HTTP_METRICS_H
 #define BROKER_HTTP_METRICS_H
 

@@ -1,5 +1,6 @@
 /* What raftmq adds to RocketMQ's protocol: requests between our own programs. An unknown code to
- * any RocketMQ server, so it answers 3 and nothing breaks. docs/protocol.md tells the bodies. */
+ * any RocketMQ server, so it answers 3 and nothing breaks. docs/reference/requests.md tells the
+ * bodies. */
 #ifndef COMMON_REMOTING_EXTENSION_H
 #define COMMON_REMOTING_EXTENSION_H
 

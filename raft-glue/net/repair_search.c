@@ -78,9 +78,10 @@ void repair_search_report(const struct repair_search *search, const struct log *
             buf_printf(&ids, "%s%" PRIu64, ids.size == 0 ? "" : ",", search->members[i].id);
         }
     }
-    log_error(log, "waiting for a good copy of a corrupt log entry",
-              "entry=%" PRIu64
-              " members=%s; start these nodes; if none has a copy, see docs/recovery.md",
-              search->gap.first, buf_text(&ids));
+    log_error(
+        log, "waiting for a good copy of a corrupt log entry",
+        "entry=%" PRIu64 " members=%s; start these nodes; if none has a copy, see "
+        "docs/reference/recovery.md#the-log-says-waiting-for-a-good-copy-of-a-corrupt-log-entry",
+        search->gap.first, buf_text(&ids));
     buf_close(&ids);
 }

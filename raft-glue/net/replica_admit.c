@@ -374,7 +374,7 @@ static void complain(struct admit *admit)
         log_warn(admit->options->log, "waiting for the other members before a resync",
                  "member=%" PRIu64
                  " has not responded; if no member has intact data, keep damaged/ "
-                 "and raftmq.quarantine/, and see docs/recovery.md",
+                 "and raftmq.quarantine/, and see docs/reference/recovery.md",
                  admit->decision.missing);
     } else {
         log_warn(admit->options->log, "waiting for the other members before the first start",

@@ -21,7 +21,9 @@ const char *hello_answer_text(enum hello_answer answer)
         [HELLO_NOT_READY] = "it is not ready",
         [HELLO_NOT_LEADER] = "it does not lead",
         [HELLO_BUSY] = "it is serving other resyncs",
-        [HELLO_OTHER_LINEAGE] = "its data is of another lineage; see docs/recovery.md",
+        [HELLO_OTHER_LINEAGE] =
+            ("its data is of another lineage; see "
+             "docs/reference/recovery.md#the-status-says-data-of-another-lineage"),
         [HELLO_SUPERSEDED] = "the group was recovered without this replica",
         [HELLO_ID_TAKEN] = "another running node has our id",
     };

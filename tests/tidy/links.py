@@ -3,7 +3,7 @@
 
     tests/tidy/links.py [FILE...]    these pages, or all
 
-Without arguments, it also checks that the pages which programs and sample files name exist.
+Without arguments, it also checks the pages and anchors that programs, scripts and sample files name.
 """
 
 import collections
@@ -18,13 +18,9 @@ import worktree
 FENCE = re.compile(r"^ *(```|~~~).*?^ *\1", re.M | re.S)
 LINK = re.compile(r'\]\(<?([^)\s>]+)>?(?:\s+"[^"]*")?\)|^ {0,3}\[[^\]^]+\]:\s+(\S+)'
                   r'|\b(?:href|src)="([^"]+)"')
-NAMED_PAGE = re.compile(r"\bdocs/[\w/-]+\.md\b")
-# Released programs and sample files name docs/NAME.md, so each stays as a pointer to its new place.
-RELEASED_PAGES = """
-    agent cli console containers deploy grpc guarantees helm limits monitoring older-levels
-    performance platforms properties protocol recovery retention scaling security settings
-    storage upgrade decisions/0002-driving-c-raft
-""".split()
+NAMED_PAGE = re.compile(r"\bdocs/[\w./-]+\.md\b(?:#[\w-]+)?")
+# Between two parts of one string: adjacent literals, also in a macro, or a sum of literals.
+SEAM = re.compile(r"""["'`](?:[\s+]|\\\n)+[fr]?["'`]|\\\n""")
 
 
 def prose(page):
@@ -44,6 +40,15 @@ def anchors(page):
     return found
 
 
+def fault(target, anchor):
+    """Why a link to this file and optional anchor is broken, or None."""
+    if not target.exists():
+        return "no such file"
+    if anchor and target.suffix == ".md" and anchor not in anchors(target):
+        return "no such heading"
+    return None
+
+
 def broken_links(page):
     """Yields (line number, link, reason)."""
     for number, line in enumerate(prose(page).split("\n"), 1):
@@ -53,19 +58,25 @@ def broken_links(page):
             if url.scheme or url.netloc:
                 continue
             target = page.parent / unquote(url.path) if url.path else page
-            if not target.exists():
-                yield number, link, "no such file"
-            elif (url.fragment and target.suffix == ".md"
-                  and unquote(url.fragment) not in anchors(target)):
-                yield number, link, "no such heading"
+            if reason := fault(target, unquote(url.fragment)):
+                yield number, link, reason
 
 
 def missing_pages(root, sources):
-    """The pages that a release or one of these files names, and that are not below the root."""
-    named = {f"docs/{name}.md" for name in RELEASED_PAGES}
+    """The links into docs/ in these files whose page or heading is not below the root."""
+    named = set()
     for source in sources:
-        named.update(NAMED_PAGE.findall(source.read_text(encoding="utf-8", errors="replace")))
-    return sorted(name for name in named if not (root / name).is_file())
+        text = source.read_text(encoding="utf-8", errors="replace")
+        named.update(NAMED_PAGE.findall(SEAM.sub("", text)))
+    return sorted(name for name in named
+                  if fault(root / urlsplit(name).path, urlsplit(name).fragment))
+
+
+def is_source(path):
+    """Test scripts are left out: they also name made-up pages, and those of earlier releases."""
+    if path.is_relative_to(worktree.ROOT / "tests"):
+        return path.suffix in (".c", ".h")
+    return path.suffix != ".md" and path.is_file()
 
 
 def main(arguments):
@@ -73,10 +84,9 @@ def main(arguments):
     broken = [f"{page}:{number}: {link}: {reason}"
               for page in pages for number, link, reason in broken_links(page)]
     if not arguments:
-        sources = [path for path in worktree.files()
-                   if path.suffix in (".c", ".h") or path.is_relative_to(worktree.ROOT / "deploy")]
-        broken += [f"{name}: no such file, but a program or a sample file names it"
-                   for name in missing_pages(worktree.ROOT, sources)]
+        broken += [f"{source}: {name}: no such file or heading"
+                   for source in filter(is_source, worktree.files())
+                   for name in missing_pages(worktree.ROOT, [source])]
     print(*broken, f"{len(pages)} pages, {len(broken)} broken links", sep="\n")
     return 1 if broken else 0
 

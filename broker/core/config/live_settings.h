@@ -77,8 +77,8 @@ uint32_t live_settings_read(struct live_settings *live, const struct machine *ma
 /* Append the effective values of all keys as "key=value" lines. */
 void live_settings_print(const struct live_settings *live, struct buf *out);
 /* live_settings_list() appends the effective values of all keys as a JSON array of objects
- * (docs/protocol.md). An annotator, which is optional, may append members to the object of a key
- * that can change at run time, each after a comma. */
+ * (docs/reference/protocol.md). An annotator, which is optional, may append members to the object
+ * of a key that can change at run time, each after a comma. */
 typedef void live_annotator(const void *context, enum live_key key, struct buf *out);
 void live_settings_list(const struct live_settings *live, live_annotator *annotate,
                         const void *context, struct buf *out);

@@ -123,9 +123,10 @@ static enum status check_together(const struct settings *settings)
         return config_reject(config, "authorizationEnabled", "needs authenticationEnabled=true");
     }
     if (security->authentication && !security->key_required) {
-        return config_reject(config, enabler,
-                             "needs clusterKeyPath with clusterKeyMode=require, or anyone could "
-                             "pose as a node; see docs/security.md");
+        return config_reject(
+            config, enabler,
+            "needs clusterKeyPath with clusterKeyMode=require, or anyone could "
+            "pose as a node; see docs/reference/security.md#secure-a-running-cluster");
     }
     if (!security->plain_acl && config_text(config, "aclFilePath")[0] != '\0' &&
         !config_is_set(config, "aclEnable")) {
@@ -166,6 +167,7 @@ void settings_warn_if_open(const struct settings *settings, const struct log *lo
     if ((!settings->security.authentication && !host_is_loopback(settings->base.client_bind)) ||
         (!settings->security.key_required && !host_is_loopback(settings->base.raft_bind))) {
         log_warn(log, "listening beyond loopback without access control",
-                 "anyone who reaches this node can read and change its data; see docs/security.md");
+                 "anyone who reaches this node can read and change its data; see "
+                 "docs/reference/security.md#secure-a-running-cluster");
     }
 }

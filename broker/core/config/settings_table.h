@@ -1,5 +1,5 @@
 /* The broker's settings, declared once. Parsing, bounds, the members of struct settings, reloads,
- * run-time changes, --settings and docs/settings.md follow from SETTINGS_TABLE.
+ * run-time changes, --settings and docs/reference/settings.md follow from SETTINGS_TABLE.
  *
  * Every row ends with the fields of struct config_key: name, type, default, range and description.
  * The type gives the unit. A limit beyond which data is deleted has a type CONFIG_KEPT_*.

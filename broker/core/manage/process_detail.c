@@ -1,5 +1,5 @@
 /* RAFTMQ_GROUP_DETAIL (7281) and RAFTMQ_TOPIC_DETAIL (7282): what RocketMQ's statistics leave out.
- * See docs/protocol.md. */
+ * See docs/reference/requests.md. */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"

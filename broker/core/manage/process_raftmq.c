@@ -1,5 +1,5 @@
 /* Requests of our own (extension.h): status of a replica, leader transfer, and what replicas say to
- * each other on the client port. docs/protocol.md has the bodies. */
+ * each other on the client port. docs/reference/requests.md has the bodies. */
 #include "broker/core/broker.h"
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/manage/manage_service.h"

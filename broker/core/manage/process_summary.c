@@ -1,5 +1,5 @@
 /* RAFTMQ_SUMMARY (7280) and RAFTMQ_TIMELINE (7283): the whole broker group, for lists and charts.
- * See docs/protocol.md. */
+ * See docs/reference/requests.md. */
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/manage/summary.h"

@@ -41,9 +41,9 @@ static bool is_about_policies(int32_t code)
 static enum status check_available(const struct broker *broker, struct request *request)
 {
     if (!broker->settings->security.key_required) {
-        return request_fail(
-            request, STATUS_NOT_SUPPORTED,
-            "users need clusterKeyPath with clusterKeyMode=require; see docs/security.md");
+        return request_fail(request, STATUS_NOT_SUPPORTED,
+                            "users need clusterKeyPath with clusterKeyMode=require; see "
+                            "docs/reference/security.md#secure-a-running-cluster");
     }
     if (machine_feature_level(broker->machine) < FEATURE_LEVEL_2) {
         return request_fail(

@@ -48,7 +48,7 @@ static void on_forked(struct broker *broker, const struct waiter *waiter,
     if (waiter->context != NULL && result->status == STATUS_OK) {
         log_warn(broker->log, "the group has gone back to an earlier state",
                  "says %s; what it acknowledged since is lost, and consumers return to their "
-                 "stored offsets; see docs/recovery.md",
+                 "stored offsets; see docs/reference/recovery.md#all-nodes-go-back-to-snapshots",
                  (const char *)waiter->context);
     }
     if (waiter->to.channel_id == 0) {

@@ -1,4 +1,5 @@
-/* RAFTMQ_LIST_DELAYED (7185): a topic's waiting messages by due time; see docs/protocol.md. */
+/* RAFTMQ_LIST_DELAYED (7185): a topic's waiting messages by due time; see
+ * docs/reference/requests.md. */
 #include "broker/core/broker.h"
 #include "broker/core/produce/processors.h"
 #include "broker/machine/delays/delays.h"

@@ -1,6 +1,6 @@
 /* Finds the system properties that request a special action which a send may not support
- * (docs/properties.md). They are ignored in a message that an application has received and sends
- * on. Pure. Source: MessageConst, HookUtils. */
+ * (docs/reference/properties.md). They are ignored in a message that an application has received
+ * and sends on. Pure. Source: MessageConst, HookUtils. */
 #ifndef BROKER_CORE_PRODUCE_SEND_PROPERTIES_H
 #define BROKER_CORE_PRODUCE_SEND_PROPERTIES_H
 

@@ -1,4 +1,4 @@
-/* RAFTMQ_SET_QUOTA (7180) and RAFTMQ_LIST_QUOTAS (7181); see docs/protocol.md. */
+/* RAFTMQ_SET_QUOTA (7180) and RAFTMQ_LIST_QUOTAS (7181); see docs/reference/requests.md. */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/quota/accounts.h"
@@ -146,7 +146,8 @@ static enum status check_change(const struct broker *broker, struct request *req
     }
     if (sets && change->scope == QUOTA_USER && !broker->settings->security.authentication) {
         return request_fail(request, STATUS_INVALID_ARGUMENT,
-                            "a quota for users needs authentication; see docs/security.md");
+                            "a quota for users needs authentication; see "
+                            "docs/reference/security.md#secure-a-running-cluster");
     }
     if (sets && quotas_in_force(broker) && table->quotas.count >= QUOTAS_MAX &&
         quota_table_find(table, change->scope, change->name) == NULL) {

@@ -1,5 +1,5 @@
 /* Lists contradicted transactions (those that got a decision contrary to their final outcome) as
- * JSON. They have the same members as any other transaction (docs/protocol.md). */
+ * JSON. They have the same members as any other transaction (docs/reference/requests.md). */
 #include "broker/core/access/access.h"
 #include "broker/core/read/reader.h"
 #include "broker/core/txn/contradiction_requests.h"

@@ -1,4 +1,5 @@
-/* Transactions for people: list and show (extension.h). docs/protocol.md has the bodies. */
+/* Transactions for people: list and show (extension.h). docs/reference/requests.md has the
+ * bodies. */
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
 #include "broker/core/read/reader.h"

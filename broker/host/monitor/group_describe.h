@@ -1,4 +1,5 @@
-/* The answer to REQUEST_RAFTMQ_STATUS (docs/protocol.md): what one replica knows of its group. */
+/* The answer to REQUEST_RAFTMQ_STATUS (docs/reference/requests.md): what one replica knows of its
+ * group. */
 #ifndef BROKER_HOST_MONITOR_GROUP_DESCRIBE_H
 #define BROKER_HOST_MONITOR_GROUP_DESCRIBE_H
 

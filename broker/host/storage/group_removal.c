@@ -70,7 +70,9 @@ enum status group_quarantine(const struct settings *settings, const struct name 
     log_error(log,
               status == STATUS_OK ? "quarantined data of another lineage"
                                   : "cannot quarantine data of another lineage",
-              "directory=%s; it may hold messages that the group lacks; see docs/recovery.md", to);
+              "directory=%s; it may hold messages that the group lacks; see "
+              "docs/reference/recovery.md#the-status-says-data-of-another-lineage",
+              to);
     return status;
 }
 

@@ -1,4 +1,4 @@
-/* The paged rows of delayed messages; docs/storage.md has their layout. */
+/* The paged rows of delayed messages; docs/internals/storage.md has their layout. */
 #include "broker/machine/delays/delay_rows.h"
 
 #include "broker/machine/segments/segment_tally.h"

@@ -1,6 +1,6 @@
 /* The index of timers by key (timer_index.h). Rows are partitioned by due time and deleted a whole
  * partition at a time. Firing therefore does not touch them, and a recall can see that a copy has
- * fired. docs/storage.md has their layout. */
+ * fired. docs/internals/storage.md has their layout. */
 #include "broker/machine/delays/timer_index.h"
 
 #include "broker/machine/delays/delay_rows.h"

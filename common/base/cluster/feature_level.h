@@ -1,5 +1,5 @@
 /* Feature levels name the operations and stored formats that a build can read. A broker group uses
- * those of a level only after all its members have advertised it (docs/upgrade.md). */
+ * those of a level only after all its members have advertised it (docs/reference/upgrade.md). */
 #ifndef COMMON_BASE_CLUSTER_FEATURE_LEVEL_H
 #define COMMON_BASE_CLUSTER_FEATURE_LEVEL_H
 

@@ -2,7 +2,7 @@
  *
  * The metadata group's leader changes it, every node keeps a copy on disk, and the CLI shows it. A
  * topology is a plain value of about 300 KB that owns nothing, so keep it on the heap. The JSON
- * form is in docs/protocol.md. Pure; any thread. */
+ * form is in docs/reference/protocol.md#the-cluster-record. Pure; any thread. */
 #ifndef COMMON_REMOTING_CLUSTER_TOPOLOGY_H
 #define COMMON_REMOTING_CLUSTER_TOPOLOGY_H
 

@@ -12,7 +12,8 @@
 enum {
     STALL_MAX_US = 30 * SIM_SECOND,
     JUMP_MAX_MS = 3600 * 1000,
-    // A node's clock stays below the time for which outcomes are remembered (docs/limits.md).
+    // A node's clock stays below the time for which outcomes are remembered
+    // (docs/reference/limits.md).
     NODE_JUMP_MAX_MS = 20 * 60 * 1000,
     WRONG_MAX_MS = 4 * 24 * 3600 * 1000,
     DRIFT_PPM = 20000,

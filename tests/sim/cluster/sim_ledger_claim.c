@@ -190,7 +190,8 @@ void ledger_drop_twin(struct ledger_group *group, struct ledger_half *half)
     ledger_counts()->twins++;
 }
 
-/* The cases of docs/guarantees.md and docs/older-levels.md that the simulator can reach. */
+/* The cases of docs/reference/guarantees.md and docs/reference/older-levels.md that the simulator
+ * can reach. */
 static bool is_documented(const struct ledger_half *half, const struct ledger_half *first,
                           size_t first_place)
 {

@@ -1,5 +1,6 @@
-/* Checks that nothing is deleted but by the stated policy (docs/retention.md), judged by true time
- * and by the space that a deletion frees, and that one wrong clock does not move the log's time. */
+/* Checks that nothing is deleted but by the stated policy (docs/reference/retention.md), judged by
+ * true time and by the space that a deletion frees, and that one wrong clock does not move the
+ * log's time. */
 #ifndef TESTS_SIM_CLUSTER_SIM_POLICY_H
 #define TESTS_SIM_CLUSTER_SIM_POLICY_H
 

@@ -257,7 +257,7 @@ static bool names_its_group(const struct sim_store *store)
 }
 
 /* A replica that left before an upgrade gave its group an id cannot show that it is of that group,
- * so its node keeps it in quarantine (docs/recovery.md). No other may be there. */
+ * so its node keeps it in quarantine (docs/reference/recovery.md). No other may be there. */
 static bool has_quarantined(size_t node)
 {
     struct sim_host *host = sim_node_host(node);

@@ -1,4 +1,5 @@
-/* Encodes and stores the mirror's state as rows of the store; docs/storage.md has their layout. */
+/* Encodes and stores the mirror's state as rows of the store; docs/internals/storage.md has their
+ * layout. */
 #include "broker/features/mirror/state/mirror_internal.h"
 
 #include <stdlib.h>

@@ -140,7 +140,8 @@ static void mark_refounded(struct steward *steward, const struct topology *topol
             group->lineage.change == 1 &&
             node_set_has(&group->replicas, steward->settings->node_id)) {
             log_error(&steward->log, "a broker group began again without its data",
-                      "group=%s; check that the volume is mounted; see docs/recovery.md",
+                      "group=%s; check that the volume is mounted; see "
+                      "docs/reference/recovery.md#the-status-says-began-again-without-its-data",
                       group->name.text);
             loss_mark_set(steward->settings, MARK_REFOUNDED, &steward->log);
         }
@@ -337,8 +338,9 @@ static const char *problem_of(struct steward *steward)
     const char *problem =
         steward->problem[0] != '\0' ? steward->problem : node_replicas_problem(steward->replicas);
     if (problem[0] == '\0' && loss_mark_exists(steward->settings, MARK_REFOUNDED)) {
+        /* The link has no anchor, because the controller keeps only 199 bytes of a problem. */
         return "a broker group began again without its data; mount the volume, or accept that by "
-               "removing " MARK_REFOUNDED " from the data directory (docs/recovery.md)";
+               "removing " MARK_REFOUNDED " from the data directory (docs/reference/recovery.md)";
     }
     return problem;
 }

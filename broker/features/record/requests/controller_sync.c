@@ -260,7 +260,8 @@ static enum status admit(struct controller *controller, struct request *request,
     const struct topology_group *group = topology_group_named(controller->topology, text);
     if (group != NULL && succession_of(controller->topology, group, report) == SUCCESSION_RIVAL) {
         return request_fail(request, STATUS_REFUSED,
-                            "the record knows another lineage of %s; see docs/recovery.md",
+                            "the record knows another lineage of %s; see "
+                            "docs/reference/recovery.md#the-status-says-data-of-another-lineage",
                             name.text);
     }
     struct group_sighting *sighting = *out =

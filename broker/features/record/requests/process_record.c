@@ -149,8 +149,9 @@ static enum status pass_on(struct broker *broker, struct request *request)
                             "only the metadata group serves this request");
     }
     if (broker->topology == NULL) {
-        return request_fail(request, STATUS_NOT_FOUND,
-                            "this node has no cluster record; see docs/scaling.md");
+        return request_fail(
+            request, STATUS_NOT_FOUND,
+            "this node has no cluster record; see docs/reference/without-a-record.md");
     }
     if (broker->cluster->record_requests == PASSED_ON_MAX) {
         return STATUS_OVERLOADED;

@@ -1,4 +1,4 @@
-/* Handles RAFTMQ_PURGE_TOPIC and RAFTMQ_TOPIC_USAGE (docs/protocol.md). */
+/* Handles RAFTMQ_PURGE_TOPIC and RAFTMQ_TOPIC_USAGE (docs/reference/requests.md). */
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/requests/topic_growth.h"
 #include "broker/features/tiering/tiering.h"

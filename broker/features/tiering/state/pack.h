@@ -1,6 +1,6 @@
 /* The format of a pack: visible messages as consumers get them, sorted by topic, queue and offset,
  * and written once. A run is a series of consecutive messages of one queue in a pack.
- * docs/storage.md has the layout:
+ * docs/internals/storage.md has the layout:
  *
  *   blocks      one per run: its messages, then an index entry for each
  *   key pages   hashes of keys and of positions, sorted
