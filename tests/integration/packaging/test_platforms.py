@@ -69,6 +69,7 @@ class Platform(unittest.TestCase):
         documents = prefix / "share/doc/raftmq"
         run("sha256sum", "--check", "--quiet", documents / "SHA256SUMS", cwd=prefix)
         self.assertTrue((documents / "deploy/examples/java/FirstTransaction.java").exists())
+        self.assertTrue((documents / "docs/guide/../../CHANGELOG.md").exists())
         rows = list(csv.DictReader((documents / "BUNDLED.tsv").read_text().splitlines(),
                                    delimiter="\t"))
         listed = {name for row in rows for name in row["files"].split() if ".so" in name}
