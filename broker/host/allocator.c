@@ -13,7 +13,7 @@
 /* Limits malloc arenas to the number of loops that can run at once, plus one, which is no slower.
  * Memory that one thread allocates and another frees stays in the first one's arena. With glibc's
  * default of an arena per thread, a busy node grows to several times what it uses
- * (docs/reference/performance.md). */
+ * (docs/reference/sizing.md#memory). */
 static void limit_arenas(size_t groups)
 {
     size_t cores = uv_available_parallelism();

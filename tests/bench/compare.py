@@ -151,7 +151,7 @@ def measure(run: Run, wanted: list[tuple[str, str]], options: argparse.Namespace
 
 
 def show(run: Run) -> None:
-    texts = [*pages(run)[report.PERFORMANCE].values(), tables.gate(run)]
+    texts = [*pages(run)[report.PERFORMANCE].values(), tables.details(run), tables.gate(run)]
     print("", *(text for text in texts if not text.endswith("---: |\n")), sep="\n")
 
 

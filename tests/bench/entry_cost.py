@@ -29,7 +29,7 @@ COUNTER = compare.RELEASE.parent / "tests/libraftmq_memory_counts.so"
 CALLS = {"Socket reads": ("read",), "Socket writes": ("write", "writev"),
          "File writes": ("pwritev",), "Syncs": ("fdatasync",), "`epoll_wait`": ("epoll_wait",),
          "`epoll_ctl`": ("epoll_ctl",), "`futex`": ("futex",)}
-# Of the leader and the follower. docs/reference/performance.md gives the reasons.
+# Of the leader and the follower. README.md gives the reasons.
 FLOOR = {"System calls": (7, 5), "Socket reads": (2, 1), "Socket writes": (2, 1),
          "File writes": (1, 1), "Syncs": (1, 1), "`epoll_wait`": (1, 1), "`epoll_ctl`": (0, 0),
          "`futex`": (0, 0), "Context switches": (3, 3), "Allocations": (1, 1),
@@ -153,14 +153,11 @@ def main() -> None:
     parser.add_argument("folder", nargs="?", default=str(compare.RELEASE))
     parser.add_argument("--profiles", type=Path, metavar="FOLDER",
                         help="keep callgrind's profiles there")
-    parser.add_argument("--docs", action="store_true", help="also write the table into the docs")
     options = parser.parse_args()
     compare.output("deploy/build", "release", "programs", "raftmq_memory_counts")
     content = table(count_natively(options.folder)
                     | count_instructions(options.folder, options.profiles))
     print(content)
-    if options.docs:
-        report.write({report.PERFORMANCE: {"entry": content}})
 
 
 if __name__ == "__main__":

@@ -53,8 +53,8 @@ def main() -> None:
         side = Side(stack, WORKLOADS["stock-grpc"], str(compare.RELEASE))
         found = {f"At {rate:,} a second": measure(side, rate) for rate in RATES}
     figures = next(iter(found.values()))
-    report.publish("grpc", {figure: {column: [each[figure]] for column, each in found.items()}
-                            for figure in figures})
+    print(report.table({figure: {column: each[figure] for column, each in found.items()}
+                        for figure in figures}))
 
 
 if __name__ == "__main__":

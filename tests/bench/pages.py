@@ -15,7 +15,7 @@ def headline_pages(run: Run) -> dict[str, dict[str, str]]:
 def pages(run: Run) -> dict[str, dict[str, str]]:
     """The same for all tables."""
     parts = (tables.setting, stock_tables.stock, stock_tables.paced, tables.throughput,
-             tables.costs, tables.latency, tables.backlog, tables.idle, tables.details, tables.disk)
+             tables.costs, tables.latency, tables.backlog, tables.idle, tables.disk)
     found = headline_pages(run)
     found[PERFORMANCE] |= {part.__name__: part(run) for part in parts}
     return found
