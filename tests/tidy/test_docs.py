@@ -4,6 +4,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import decisions
 import links
 import worktree
 
@@ -37,6 +38,36 @@ class LinksInPrograms(unittest.TestCase):
                      "deploy/helm/raftmq/values.yaml", "broker/http/console/index.html",
                      "cmake/libraft.cmake"):
             self.assertTrue(links.is_source(worktree.ROOT / name), name)
+
+
+class DecisionRecords(unittest.TestCase):
+    RECORD = ("# 0001: Title\n\nStatus: accepted\n\n## Context\n\nA.\n\n## Decision\n\n### Part\n\n"
+              "B.\n\n## Alternatives\n\nC.\n\n## Consequences\n\nD.\n")
+    ROW = "| [0001](0001-a.md) | Title | accepted |\n"
+
+    def faults(self, text, index=ROW):
+        record = Path(self.enterContext(tempfile.TemporaryDirectory()), "0001-a.md")
+        record.write_text(text)
+        return "\n".join(decisions.faults(record, index))
+
+    def test_alternatives_are_optional_and_a_record_may_be_superseded(self):
+        self.assertEqual(self.faults(self.RECORD), "")
+        self.assertEqual(self.faults(self.RECORD.replace("## Alternatives\n\n", "")), "")
+        change = "accepted", "superseded by [0002](0002-b.md)"
+        self.assertEqual(self.faults(self.RECORD.replace(*change), self.ROW.replace(*change)), "")
+
+    def test_another_layout_is_rejected(self):
+        for old, new, fault in (("Status: accepted\n\n", "", "must begin"),
+                                ("accepted", "superseded", "must begin"),
+                                ("0001", "0002", "must begin"),
+                                ("## Decision", "**Decision.**", "the sections"),
+                                ("D.\n", "D.\n\n### Update\n", "appending")):
+            self.assertIn(fault, self.faults(self.RECORD.replace(old, new)))
+
+    def test_the_index_must_agree(self):
+        for index in ("", self.ROW * 2, self.ROW.replace("Title", "Other"),
+                      self.ROW.replace("accepted", "superseded")):
+            self.assertIn("the index", self.faults(self.RECORD, index))
 
 
 if __name__ == "__main__":
