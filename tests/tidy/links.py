@@ -3,7 +3,7 @@
 
     tests/tidy/links.py [FILE...]    these pages, or all
 
-Without arguments, it also checks the pages and anchors that programs, scripts and sample files name.
+Without arguments, it also checks the links into docs/ in programs, scripts and sample files.
 """
 
 import collections
