@@ -1,13 +1,19 @@
 """The fixtures that every test may ask for, and the plugins that every run loads."""
 
 import contextlib
+import os
 
 import pytest
 
-from tests.testkit.cluster import Cluster
+from tests.testkit.cluster import BINARIES, Cluster
+from tests.testkit.paths import BUILT
 
 pytest_plugins = [f"tests.testkit.plugins.{name}"
                   for name in ("isolation", "reporting", "unittest_cases")]
+
+
+def pytest_report_header():
+    return [f"programs: {os.path.normpath(BINARIES)}", f"RocketMQ's clients: {BUILT}"]
 
 
 @pytest.fixture

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The rate of 1 KiB sends to the default cluster through `raftmq agent`, against the direct rate.
 
-    RAFTMQ_BIN=build/release/bin tests/bench/agent_cost.py
+    python3 -m tests.bench.agent_cost
 
 The two take turns, and each figure is a median. The agent shares the machine with the cluster.
 """

@@ -1,14 +1,12 @@
-#!/usr/bin/env python3
 """How long Java consumers at their defaults stall when `raftmq agent` restarts.
 
-    RAFTMQ_BIN=build/release/bin RAFTMQ_INTEROP=build/interop tests/bench/agent_restart.py
+    python3 -m tests.bench.agent_restart
 
 After each restart one message goes to every queue. The figure is the time from the signal until
 all of them are consumed.
 """
 
 import argparse
-import os
 import time
 from functools import partial
 from types import SimpleNamespace
@@ -42,7 +40,6 @@ def main() -> None:
     parser.add_argument("--broadcast", action="store_true")
     parser.add_argument("--restarts", type=int, default=2, help="of each kind")
     options = parser.parse_args()
-    os.environ["RAFTMQ_INTEROP"] = os.path.abspath(os.environ["RAFTMQ_INTEROP"])
     with WrittenCluster() as cluster, LocalAgent(cluster.namesrv, hold="2500") as agent:
         cluster.wait_well()
         cluster.cli("topic", "create", "Orders", "-q", QUEUES)

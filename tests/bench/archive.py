@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """What an archive in MinIO costs a sender, and how fast a consumer reads history from it.
 
-    tests/bench/archive.py                  three replicas, 20 seconds of sends each time
+    python3 -m tests.bench.archive                  three replicas, 20 seconds of sends each time
 
 Each column has a new cluster. Reads start with a cold page cache, MinIO's too, so the column
 without an archive gives the rate of a local cold read. MinIO shares the CPU and the disk with the

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Restores and reads of history from a store at a distance, against the same store nearby.
 
-    tests/bench/archive_latency.py               80 ms; 8, 128 and 512 queues
+    python3 -m tests.bench.archive_latency               80 ms; 8, 128 and 512 queues
 
 A gateway in front of MinIO delays each request. Both columns pass through it, and the target for
 their ratio is 0.7. A restore has about 15 requests in a row whatever its size, so the ratio of a

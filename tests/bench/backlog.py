@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """What a backlog costs: one replica is filled with messages of 100 bytes and measured at each size.
 
-    tests/bench/backlog.py                  10 and 100 million: 35 GB of disk
+    python3 -m tests.bench.backlog                  10 and 100 million: 35 GB of disk
 
 Runs the release build.
 """

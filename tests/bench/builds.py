@@ -1,11 +1,10 @@
-#!/usr/bin/env python3
 """Did a change make sends faster? The release build's broker beside another one, in many short turns:
 figures taken one after the other differ by more than most changes do.
 
     cp -r build/release/bin /tmp/before       then change, build, and:
-    tests/bench/builds.py /tmp/before         some minutes
-    tests/bench/builds.py /tmp/before 1x1     one connection, one send in flight
-    tests/bench/builds.py /tmp/before txn:8x64 batch:8x16
+    python3 -m tests.bench.builds /tmp/before         some minutes
+    python3 -m tests.bench.builds /tmp/before 1x1     one connection, one send in flight
+    python3 -m tests.bench.builds /tmp/before txn:8x64 batch:8x16
 """
 
 import argparse

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Commits per second when a whole checkpoint is committed at once, as by Flink's sink.
 
-    RAFTMQ_BIN=build/release/bin tests/bench/checkpoint_commits.py
+    python3 -m tests.bench.checkpoint_commits
 
 Each commit has fromTransactionCheck=true, so it claims in the other broker groups. The time runs
 from the first commit until no transaction is pending, on three nodes with three groups.

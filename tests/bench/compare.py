@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """Measures raftmq beside Apache RocketMQ and Kafka, each workload on a fresh system.
 
-    tests/bench/compare.py                     the cells that the results file lacks
-    tests/bench/compare.py --baseline FOLDER   also another raftmq-broker, right after this one
-    tests/bench/compare.py -w pop -s apache1   these cells, also if they were measured
-    tests/bench/compare.py --docs              write the README's and performance.md's tables
+    python3 -m tests.bench.compare                     the cells that the results file lacks
+    python3 -m tests.bench.compare --baseline FOLDER   also another raftmq-broker, in turn
+    python3 -m tests.bench.compare -w pop -s apache1   these cells, also if they were measured
+    python3 -m tests.bench.compare --docs              write the manual's tables
 
 It needs an idle machine, Java, Maven, 16 GiB of memory and 50 GB of disk under TMPDIR. Evicting
 RocketMQ's backlog for the workload "cold" needs root."""

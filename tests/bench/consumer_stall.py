@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """How long a stock Java push consumer stalls when its broker group's leader goes and stays away.
 
-    RAFTMQ_BIN=build/release/bin RAFTMQ_INTEROP=$PWD/build/interop tests/bench/consumer_stall.py
+    python3 -m tests.bench.consumer_stall
 
 The fault comes just after the consumer has fetched its route, which is the worst moment.
 """

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """How fast a replica whose data was deleted is whole again under load, and what sends feel of it.
 
-    tests/bench/copies.py                   three times 3 GB, six minutes
-    tests/bench/copies.py --copy-rate 0     as fast as it goes
+    python3 -m tests.bench.copies                   three times 3 GB, six minutes
+    python3 -m tests.bench.copies --copy-rate 0     as fast as it goes
 
 Runs the release build.
 """

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """What waiting delays of 100 bytes cost: one replica is filled and measured.
 
-    tests/bench/delays.py                   1, 10 and 100 million: 45 GB of disk
+    python3 -m tests.bench.delays                   1, 10 and 100 million: 45 GB of disk
 
 They are due in 300 days. At the end a further burst falls due in one millisecond. Each size has a
 new replica. Runs the release build.

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Counts what one small log entry costs a leader and a follower, beside the least that it must.
 
-    tests/bench/entry_cost.py [FOLDER]     FOLDER has another raftmq-broker
+    python3 -m tests.bench.entry_cost [FOLDER]     FOLDER has another raftmq-broker
 
 One sender waits for each signed send of 1 KiB, so every message is one entry. The broker group is
 secured, and has just two replicas, so the follower gets each entry by itself. It needs root,

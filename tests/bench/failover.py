@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """How long a group takes no writes when its leader is killed: from kill -9 to the first acknowledged
 send, tried every few milliseconds through whichever replicas live.
 
-    tests/bench/failover.py --kills 50
+    python3 -m tests.bench.failover --kills 50
 
 Runs the release build.
 """

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The longest pause that stock clients at their defaults see when a leader's host fails. As root:
 
-    RAFTMQ_BIN=build/release/bin tests/bench/failover_pause.py
+    python3 -m tests.bench.failover_pause
 
 Modes: with one floating address or one for each broker group, through `raftmq agent`, direct,
 behind a `stableAddress`, and Apache's DLedger mode.

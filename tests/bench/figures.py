@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """The figures of performance.md that one command can take: three nodes of the release build,
 the load and the nameserver on this machine, each figure on a new cluster.
 
-    tests/bench/figures.py                  all, a quarter of an hour
-    tests/bench/figures.py idle queues      only these
+    python3 -m tests.bench.figures                  all, a quarter of an hour
+    python3 -m tests.bench.figures idle queues      only these
 """
 
 import argparse

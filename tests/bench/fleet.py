@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """A shop's fleet on raftmq's default cluster, and on Apache's master with two slaves.
 
-    tests/bench/fleet.py                        both, in about 15 minutes
-    tests/bench/fleet.py raftmq FOLDER          raftmq, and the raftmq-broker in that folder
-    tests/bench/fleet.py raftmq --steady        without the failure and the restart
+    python3 -m tests.bench.fleet                        both, in about 15 minutes
+    python3 -m tests.bench.fleet raftmq FOLDER          raftmq, and the raftmq-broker in that folder
+    python3 -m tests.bench.fleet raftmq --steady        without the failure and the restart
 
 It needs an idle machine with 16 GiB of memory, and the release build's target fleet_client."""
 

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The rate of stock transactions through floating addresses, divided by the direct rate. As root:
 
-    RAFTMQ_BIN=build/release/bin tests/bench/floating_cost.py
+    python3 -m tests.bench.floating_cost
 
 Three default clusters run in network namespaces throughout, and take turns at being loaded."""
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Splits the time of a gRPC transaction on the default cluster among the log, the hops between the
 gateway and the leader, and the SDK. All figures are means, so that they add up."""
 

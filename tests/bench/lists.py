@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """How long the lists of topics and consumer groups take, in the CLI and in the console's API.
 
-    RAFTMQ_BIN=build/release/bin tests/bench/lists.py [--topics N] [--groups N] [--rounds N]
+    python3 -m tests.bench.lists [--topics N] [--groups N] [--rounds N]
 """
 
 import argparse

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """What lite topics cost: one replica gets a message of 100 bytes for each, and they expire.
 
-    tests/bench/lite_topics.py              a million; fails if they exceed memoryBudget or stay
+    python3 -m tests.bench.lite_topics              a million; fails if they exceed memoryBudget or stay
 
 Runs the release build.
 """

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """How fast a mirror copies from Apache RocketMQ, and how long its cut-over stops writes.
 
-    tests/bench/mirror.py                   one 5.5.0 master into three nodes
+    python3 -m tests.bench.mirror                   one 5.5.0 master into three nodes
 
 The source is filled, read by plain pulls with one pull per queue under way, and then copied. The
 write pause lasts from the source's last acknowledgment to raftmq's first, for a producer that knows

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What monitoring costs, on three nodes with three broker groups and many topics.
 
 Every topic has a message and a consumer offset in every broker group, and every ten topics have a

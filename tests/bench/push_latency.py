@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Push latency from the intended send time to the listener, by RocketMQ's own Java client.
 
-    tests/bench/push_latency.py                 three nodes of raftmq (the release build)
-    tests/bench/push_latency.py --apache 5.3.3  Apache RocketMQ's own broker: one, without replicas
+    python3 -m tests.bench.push_latency                 three nodes of raftmq (the release build)
+    python3 -m tests.bench.push_latency --apache 5.3.3  Apache RocketMQ's own broker: one, without replicas
 
 Needs what `tests/run interop` fetches (build/interop) and, for raftmq, the release build.
 """

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """A well-behaved producer's p99 alone and beside a flooding one that has a quota.
 
-    RAFTMQ_BIN=build/release/bin tests/bench/quotas.py [--rounds N] [--seconds N] [--quota N]
+    python3 -m tests.bench.quotas [--rounds N] [--seconds N] [--quota N]
 """
 
 import argparse

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """What registrations cost a nameserver: new consumer groups connect to a broker with many topics.
 
-    tests/bench/registration.py             20,000 topics and 20 consumer groups
+    python3 -m tests.bench.registration             20,000 topics and 20 consumer groups
 
 Runs the release build.
 """

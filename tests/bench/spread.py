@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """How evenly nodes share one load: bytes stored and CPU time per node, at several cluster sizes.
 
-    tests/bench/spread.py             3, 6 and 12 nodes, with as many broker groups
+    python3 -m tests.bench.spread             3, 6 and 12 nodes, with as many broker groups
 
 Runs the release build, on secured clusters as `raftmq cluster init` writes them.
 """

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Compares two builds under a stock client, on a machine whose speed drifts.
 
-    tests/bench/stock_turns.py FOLDER [WORKLOAD]     FOLDER has the other raftmq-broker
+    python3 -m tests.bench.stock_turns FOLDER [WORKLOAD]     FOLDER has the other raftmq-broker
 
 Both clusters and their clients run throughout, and take turns at being loaded. So each round gives
 a ratio of two neighbouring measurements. A difference is beyond noise if the median ratio's 95 %

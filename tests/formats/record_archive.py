@@ -1,7 +1,7 @@
-#!/usr/bin/env python3
-"""Records an archive with every kind of object, as a release writes it.
+r"""Records an archive with every kind of object, as a release writes it.
 
-    RAFTMQ_BIN=RELEASE/bin tests/formats/record_archive.py tests/golden/released/archive-LEVEL.txz
+    RAFTMQ_BIN=RELEASE/bin \
+        python3 -m tests.formats.record_archive tests/golden/released/archive-LEVEL.txz
 
 RELEASE is a build of the release, with its programs and tests/archive_tool.
 """

@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """Generates docs/reference/compatibility.md from test results; tests/run fails if it is outdated.
 
     tests/run --long interop
-    tests/interop/compatibility.py build/interop/noted > docs/reference/compatibility.md
-    tests/interop/compatibility.py build/interop/noted --check docs/reference/compatibility.md
+    python3 -m tests.interop.compatibility build/interop/noted > docs/reference/compatibility.md
+    python3 -m tests.interop.compatibility build/interop/noted --check docs/reference/compatibility.md
 
 --check prints the differences from a page. It takes a cell from that page only if the cell has no
 result and a test that was left to the long tier would give one.

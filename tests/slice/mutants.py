@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """Tries the tree's choice of mutants on an existing build, which it leaves as it is.
 
-    tests/slice/mutants.py [--build DIR]      the tree's choice
-    tests/slice/mutants.py --list [--all]     its names, or all that it chooses from
-    tests/slice/mutants.py --only NAME ...    these
+    python3 -m tests.slice.mutants [--build DIR]      the tree's choice
+    python3 -m tests.slice.mutants --list [--all]     its names, or all that it chooses from
+    python3 -m tests.slice.mutants --only NAME ...    these
 
 It compiles the one changed file and links it into a copy of each killer, so it takes only mutants
 in C files whose killers are all unit tests. tests/mutants/run tries the others too.

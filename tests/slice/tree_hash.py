@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The hash of the source tree, from which fresh seeds and the slice are drawn.
 
 It covers the names and contents of the files that git tracks, as they are in the work tree, so it

@@ -8,4 +8,5 @@ TESTS = ROOT / "tests"
 BUILD = ROOT / "build"
 INTEROP = TESTS / "interop"  # The sources of the programs that drive RocketMQ's clients.
 # What tests/interop/install has built from them.
-BUILT = Path(os.environ.setdefault("RAFTMQ_INTEROP", str(BUILD / "interop"))).absolute()
+BUILT = Path(os.environ.get("RAFTMQ_INTEROP", BUILD / "interop")).absolute()
+os.environ["RAFTMQ_INTEROP"] = str(BUILT)

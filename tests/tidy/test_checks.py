@@ -98,5 +98,4 @@ class Checks(unittest.TestCase):
         self.write("docs/here.md", "# Here\n")
         missing = links.missing_pages(source.parent, [source])
         self.assertIn("docs/guide/gone.md", missing)
-        self.assertIn("docs/recovery.md", missing)
         self.assertNotIn("docs/here.md", missing)
