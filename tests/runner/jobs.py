@@ -29,6 +29,7 @@ class Job:
     has_servers: bool = False  # It waits more than it computes.
     tests: list = dataclasses.field(default_factory=list)  # Those that pytest must report.
     is_recorded: bool = True  # A resumed run skips it once it has passed.
+    case: str | None = None  # The one cmocka case that it must run.
     echo: str | None = None  # Lines of its output that match are shown as they come.
 
 
@@ -95,6 +96,8 @@ class Run:
         elif self.job.tests:
             if status == 0 or any(result.outcome == Outcome.FAILED for result in self.results):
                 return
+        elif status == 0 and self.job.case and f"[ RUN      ] {self.job.case}" not in self.output:
+            detail = f"the program's main() lists no case named {self.job.case}"
         elif status == 0 and not cut_short:
             outcome, detail = Outcome.PASSED, ""
         elif status == UNAVAILABLE and not cut_short:

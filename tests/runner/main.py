@@ -2,14 +2,14 @@
 
   tests/run                       the quick tier: unit tests, fixed seeds, faults and failovers
   tests/run --ci                  what CI adds: sanitizers, integration tests, lint, real clients
-  tests/run --long                every part, with fresh seeds and many repetitions; takes hours
+  tests/run --long                all parts but slice, with fresh seeds and repetitions; takes hours
   tests/run --long --resume       the same, without what has passed (see build/long)
 
   tests/run unit                  one part: lint, unit, simulator, fuzz, integration, faults,
                                   interop, races, platforms, slice, tsan or mutants
   tests/run --find "dead letter"  list the test files about a feature; each is a NAME
   tests/run backup                one subject: a folder in tests/integration and tests/interop
-  tests/run unit/base/buf         one test program
+  tests/run unit/base/buf         one test program; add .TEST for one case
   tests/run integration/test_tls  one module; add .CLASS or .TEST for less
   tests/run --ci unit/base/buf    the same with sanitizers
   tests/run -n 10 faults          ten times, to look for flakes

@@ -48,7 +48,7 @@ def unit_programs():
 def canonical(name):
     """A test's name, also if it is given as its file, in pytest's way, or without its folders."""
     name = name.removeprefix("./").removeprefix("tests/").rstrip("/").removesuffix(".py")
-    name = re.sub(r"^(unit/.*/)test_(\w+)\.c$", r"\1\2", name_of(name))
+    name = re.sub(r"^(unit/.*/)test_(\w+)\.c\b", r"\1\2", name_of(name))
     place, dot, test = name.partition(".")
     *folders, stem = place.split("/")
     found = [module for module in modules()

@@ -189,6 +189,11 @@ class Parts:
             return self.python_test(name)
         if name in ALL_SEEDS or name == CHECKED_SEEDS:
             return [self.seeds(name)]
+        program, _, case = name.partition(".")
+        if case and unit_source(program).exists():
+            return [dataclasses.replace(job, name=name, case=case,
+                                        environment={"RAFTMQ_CASE": case})
+                    for job in self.jobs(program) if job.name == program]
         folder = name.split("/")[0]
         if folder in ("faults", "lint", "tsan"):
             found = [job for job in self.jobs(folder) if job.name == name]

@@ -175,6 +175,11 @@ class Summary(unittest.TestCase):
     def test_a_module_that_exits_early_fails(self):
         self.assertEqual(self.count(self.module(EXITS)), [2, 1, 0, 0])
 
+    def test_a_c_case_that_its_program_does_not_list_fails(self):
+        job = shell("unit/x", "echo '[ RUN      ] listed'")
+        for job.case, counts in ("listed", [1, 0, 0, 0]), ("list", [1, 1, 0, 0]):
+            self.assertEqual(self.count(job), counts)
+
     def test_a_job_that_hangs_is_ended(self):
         job = shell("unit/x", "sleep 600")
         job.timeout = 0.1
