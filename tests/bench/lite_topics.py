@@ -1,6 +1,6 @@
 """What lite topics cost: one replica gets a message of 100 bytes for each, and they expire.
 
-    python3 -m tests.bench.lite_topics              a million; fails if they exceed memoryBudget or stay
+    python3 -m tests.bench.lite_topics              a million, which must fit memoryBudget and go
 
 Runs the release build.
 """
