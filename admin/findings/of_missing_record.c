@@ -3,7 +3,7 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/findings/survey.h"
 #include "admin/format/output.h"
-#include "common/base/cluster/feature_level.h"
+#include "common/base/cluster/capability.h"
 #include "common/remoting/cluster/topology.h"
 
 #include <string.h>
@@ -38,8 +38,8 @@ static bool judge_cluster(const json_t *groups, json_t *findings)
     json_t *nodes = nodes_of_groups(groups);
     bool upgraded = true;
     for (size_t i = 0; i < json_array_size(groups); i++) {
-        upgraded &=
-            json_member_number(json_array_get(groups, i), "featureLevel") >= FEATURE_LEVEL_3;
+        upgraded &= LEVEL_HAS(json_member_number(json_array_get(groups, i), "featureLevel"),
+                              CAPABILITY_CLUSTER_RECORD);
     }
     size_t neighbours = find(nodes, "neighbour", findings);
     size_t faults = find(nodes, "fault", findings);

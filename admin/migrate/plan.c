@@ -4,7 +4,7 @@
 #include "admin/migrate/estimate.h"
 #include "admin/migrate/pending.h"
 #include "admin/migrate/verdicts.h"
-#include "common/base/cluster/feature_level.h"
+#include "common/base/cluster/capability.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
@@ -225,7 +225,8 @@ static void judge_mirror(struct plan *plan, struct survey *group, int64_t bytes)
     struct verdicts *verdicts = &plan->verdicts;
     json_t *status = survey_ask_json(group, "its status", REQUEST_RAFTMQ_STATUS);
     json_t *host = survey_ask_json(group, "its disk", REQUEST_RAFTMQ_DIAGNOSE);
-    if (status != NULL && json_member_number(status, "featureLevel") < FEATURE_LEVEL_3) {
+    if (status != NULL &&
+        !LEVEL_HAS(json_member_number(status, "featureLevel"), CAPABILITY_MIRRORS)) {
         verdict(verdicts, SEVERITY_BLOCKER, "target-level", "target", "Upgrade all its nodes.",
                 "A mirror needs feature level 3.");
     }
@@ -287,7 +288,8 @@ static const json_t *target_settings(const struct plan *plan, const struct surve
 static void judge_source_level(struct verdicts *verdicts, struct survey *source)
 {
     json_t *status = survey_ask_json(source, "its status", REQUEST_RAFTMQ_STATUS);
-    if (status != NULL && json_member_number(status, "featureLevel") < FEATURE_LEVEL_3) {
+    if (status != NULL &&
+        !LEVEL_HAS(json_member_number(status, "featureLevel"), CAPABILITY_MIRRORS)) {
         verdict(verdicts, SEVERITY_BLOCKER, "source-level", "broker", "Upgrade all its nodes.",
                 "Below feature level 3, a source cannot list its offsets or be fenced.");
     }

@@ -93,7 +93,7 @@ enum status machine_foresee(struct machine *machine, struct slice payload,
 {
     struct entry_reader reader;
     struct operation operation;
-    if (machine->feature_level < FEATURE_LEVEL_3 ||
+    if (!machine_has(machine, CAPABILITY_PAGED_ROWS) ||
         entry_reader_init(&reader, payload) != STATUS_OK) {
         return STATUS_OK;
     }

@@ -5,7 +5,7 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
-#include "common/base/cluster/feature_level.h"
+#include "common/base/cluster/capability.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
@@ -191,7 +191,8 @@ static const char *try_record(struct pinning *pinning)
 static const char *why_no_pin(struct pinning *pinning)
 {
     static const char *const old = "a pin needs feature level 5";
-    bool new_enough = json_member_number(pinning->status, "featureLevel") >= FEATURE_LEVEL_5;
+    bool new_enough =
+        LEVEL_HAS(json_member_number(pinning->status, "featureLevel"), CAPABILITY_PINNED_LEADERS);
     bool expected = new_enough && !is_off(pinning, "metadataPortOffset");
     uint64_t until_ms = now_ms() + RECORD_WAIT_MS;
     const char *why = try_record(pinning);
@@ -201,7 +202,8 @@ static const char *why_no_pin(struct pinning *pinning)
     if (!new_enough) {
         return old;
     }
-    bool held = json_member_number(pinning->record.status, "featureLevel") < FEATURE_LEVEL_5;
+    bool held = !LEVEL_HAS(json_member_number(pinning->record.status, "featureLevel"),
+                           CAPABILITY_PINNED_LEADERS);
     return why == NULL && held ? old : why;
 }
 

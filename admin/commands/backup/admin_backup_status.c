@@ -5,6 +5,7 @@
 #include "admin/commands/backup/admin_backup.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
+#include "common/base/cluster/capability.h"
 #include "common/base/scoped.h"
 #include "common/remoting/extension.h"
 
@@ -40,7 +41,7 @@ static const char *health_of(const json_t *status)
     if (status == NULL || archive == NULL) {
         return status == NULL ? health_word(HEALTH_NO_LEADER) : "no archive";
     }
-    if (json_member_number(status, "featureLevel") < 3) {
+    if (!LEVEL_HAS(json_member_number(status, "featureLevel"), CAPABILITY_BACKUPS)) {
         return "needs feature level 3";
     }
     const char *health = archive_health(status);
@@ -106,7 +107,7 @@ static bool was_asked(const json_t *before, const json_t *status)
             json_is_true(json_object_get(replica, "asked")) &&
             json_equal(json_object_get(former, "memberId"), json_object_get(status, "memberId")) &&
             json_equal(json_object_get(former, "term"), json_object_get(status, "term")) &&
-            json_member_number(former, "featureLevel") >= 4;
+            LEVEL_HAS(json_member_number(former, "featureLevel"), CAPABILITY_BACKUP_STATEMENTS);
     }
     return found;
 }
@@ -169,7 +170,7 @@ static json_t *row_of(const json_t *group, const json_t *before)
         check_replicas(group, row);
     }
     if (row_health(row) == HEALTH_OK && before != NULL &&
-        json_member_number(status, "featureLevel") >= 4) {
+        LEVEL_HAS(json_member_number(status, "featureLevel"), CAPABILITY_BACKUP_STATEMENTS)) {
         check_places(group, before, row);
     }
     return row;

@@ -1,6 +1,7 @@
 #include "broker/core/config/live_settings.h"
 
 #include "broker/core/config/published_address.h"
+#include "common/base/cluster/capability.h"
 #include "common/base/decimal.h"
 #include "common/base/json/json_string.h"
 #include "common/base/settings/config_syntax.h"
@@ -10,8 +11,9 @@
 
 enum { HOUR_MS = 60 * 60 * 1000 };
 
-#define ROW_OF_KEY(id, level, reload, name, ...) {name, level},
-#define ROW(id, level, reload, type, member, ...) ROW_OF_KEY(id, level, reload, __VA_ARGS__)
+#define ROW_OF_KEY(id, capability, reload, name, ...) {name, CAPABILITY_##capability},
+#define ROW(id, capability, reload, type, member, ...)                                             \
+    ROW_OF_KEY(id, capability, reload, __VA_ARGS__)
 static const struct {
     const char *name;
     uint32_t level;

@@ -90,7 +90,7 @@ static inline bool live_is_set(const struct live_settings *live, enum live_key k
 
 /* Defines a function live_MEMBER() for each setting. It returns the effective value, with the
  * meaning and unit of that member of struct settings. */
-#define LIVE_READER(id, level, reload, type, member, ...)                                          \
+#define LIVE_READER(id, capability, reload, type, member, ...)                                     \
     static inline type live_##member(const struct live_settings *live)                             \
     {                                                                                              \
         return live_is_set(live, LIVE_##id) ? (type)live->values[LIVE_##id].number                 \

@@ -1,6 +1,6 @@
 #include "broker/core/config/settings_record.h"
 
-#include "common/base/cluster/feature_level.h"
+#include "common/base/cluster/capability.h"
 #include "common/base/config.h"
 
 #include <inttypes.h>
@@ -111,7 +111,7 @@ static enum status take_offset(struct settings *settings, const struct log *log)
     char reason[REASON_SIZE];
     // With a featureLevelMax below 3 the offset is ignored, not rejected, because an upgrade holds
     // the level back only for a while.
-    if (offset == 0 || settings->feature_level_max < FEATURE_LEVEL_3) {
+    if (offset == 0 || !LEVEL_HAS(settings->feature_level_max, CAPABILITY_CLUSTER_RECORD)) {
         return STATUS_OK;
     }
     if (settings->style != SETTINGS_NATIVE) {

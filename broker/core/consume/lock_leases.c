@@ -15,7 +15,7 @@ enum {
 
 static bool is_in_force(const struct broker *broker)
 {
-    return machine_feature_level(broker->machine) >= FEATURE_LEVEL_6;
+    return machine_has(broker->machine, CAPABILITY_LOCK_LEASES);
 }
 
 /* A committed entry proves that no later leader served before the entry's time. A leader renews by

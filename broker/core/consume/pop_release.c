@@ -7,7 +7,7 @@ enum { OPERATION_SIZE_ABOUT = 96 /* In bytes, excluding the group and topic name
 enum status pop_release(struct broker *broker, const struct operation_release *release,
                         const struct waiter *waiter)
 {
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_POP_RELEASE)) {
         return STATUS_NOT_SUPPORTED;
     }
     struct buf *entry;

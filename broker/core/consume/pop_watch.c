@@ -33,7 +33,7 @@ void pop_watch_admit(struct broker *broker, const struct command *command, int64
     }
     if (poll_ms <= 0) {
         pops_on_topic_grown(&broker->consume->pops, name_slice(&pop->topic));
-    } else if (machine_feature_level(broker->machine) >= FEATURE_LEVEL_6) {
+    } else if (machine_has(broker->machine, CAPABILITY_POP_WATCHES)) {
         pop->watches = true;
         pop->deadline_ms =
             clock_monotonic_ms(broker->ports->clock) + u64_min((uint64_t)poll_ms, POP_WATCH_MS);

@@ -50,7 +50,8 @@ static enum status take_value(const struct broker *broker, struct request *reque
         return request_fail(request, STATUS_INVALID_ARGUMENT, "bad value for %s: %s",
                             live_key_name(key), buf_text(&doubt));
     }
-    if (live_key_level(key) > FEATURE_LEVEL_3 &&
+    // process_update_config() gives the reason if the group has no run-time settings at all.
+    if (live_key_level(key) > capability_level(CAPABILITY_LIVE_SETTINGS) &&
         machine_feature_level(broker->machine) < live_key_level(key)) {
         return request_fail(request, STATUS_NO_PERMISSION,
                             "%s needs feature level %u: upgrade all nodes", live_key_name(key),
@@ -208,7 +209,7 @@ enum status process_update_config(struct broker *broker, struct request *request
     if (status != STATUS_OK) {
         return status;
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_LIVE_SETTINGS)) {
         return request_fail(request, STATUS_NO_PERMISSION,
                             "run-time settings need feature level 3: upgrade all nodes of this "
                             "broker group, or change broker.conf");

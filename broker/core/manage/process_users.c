@@ -45,7 +45,7 @@ static enum status check_available(const struct broker *broker, struct request *
                             "users need clusterKeyPath with clusterKeyMode=require; see "
                             "docs/reference/security.md#secure-a-running-cluster");
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_2) {
+    if (!machine_has(broker->machine, CAPABILITY_USERS)) {
         return request_fail(
             request, STATUS_LIMIT,
             "users need feature level 2: all members must be upgraded and have connected");
@@ -239,7 +239,7 @@ static const char *encode_edited(const struct broker *broker, struct edit *edit,
         }
         stamp_named(edit, stamps, stamp);
         error = acl_user_decode(edit->record, &arena, &(struct acl_user){0});
-        if (machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+        if (machine_has(broker->machine, CAPABILITY_USER_STAMPS)) {
             user_stamps_dump(edit->record, stamps, out);
         } else {
             user_record_dump(edit->record, out);
@@ -291,7 +291,7 @@ static void on_put(struct broker *broker, const struct waiter *waiter,
     enum status status = result->status;
     const char *error = NULL;
     if (operation != NULL && status == STATUS_BUSY && ++edit->attempts < ATTEMPTS_MAX &&
-        broker_leads(broker) && machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+        broker_leads(broker) && machine_has(broker->machine, CAPABILITY_USER_STAMPS)) {
         const struct acl_user *user = access_find_user(broker, edit->name);
         if (edit->by_super || user == NULL || !user->super) {
             status =

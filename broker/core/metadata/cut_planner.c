@@ -42,7 +42,7 @@ static bool relocation_pays(const struct machine *machine, enum cut_reason reaso
         struct machine_segment segment = segment_of(machine, at);
         copied += segment.held_size + (reason == CUT_BY_AGE ? 0 : segment.pinned_size);
         if (at + 1 >= wanted && copied <= (at + 1 - first) * (SEGMENT_SIZE / 8) * eighths) {
-            return machine_feature_level(machine) >= FEATURE_LEVEL_2;
+            return machine_has(machine, CAPABILITY_RELOCATION);
         }
     }
     return false;

@@ -29,7 +29,7 @@ static const char *flaw_of(const struct broker *broker, const struct topic_spec 
         return next.window_s > 0 ? "use `raftmq topic idempotent` to make a topic idempotent"
                                  : NULL;
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+    if (!machine_has(broker->machine, CAPABILITY_IDEMPOTENT_TOPICS)) {
         return "an idempotent topic needs feature level 4; upgrade all nodes";
     }
     if (topic_is_retry(spec->name) || topic_is_dead_letter(spec->name) ||

@@ -561,7 +561,7 @@ static void fork_if_due(struct broker *broker)
         return;
     }
     if (broker->group->metadata || !broker_drives(broker) ||
-        machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+        !machine_has(broker->machine, CAPABILITY_FORKS)) {
         broker->went_back = false;
     } else if (proposer_begin(&broker->proposer, JOIN_SIZE_ABOUT, &entry) == STATUS_OK) {
         entry_put_fork(entry, &(struct operation_fork){broker_now_ms(broker)});

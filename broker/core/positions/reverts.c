@@ -19,7 +19,7 @@ enum {
 static bool can_fork(const struct broker *broker)
 {
     return broker_drives(broker) && !broker->group->metadata &&
-           machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
+           machine_has(broker->machine, CAPABILITY_FORKS);
 }
 
 static bool has_just_forked(const struct broker *broker)

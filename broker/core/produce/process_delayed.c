@@ -43,7 +43,7 @@ enum status process_list_delayed(struct broker *broker, struct request *request)
     if (topic == NULL) {
         return STATUS_TOPIC_UNKNOWN;
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_PAGED_DELAYS)) {
         return request_fail(request, STATUS_NO_PERMISSION,
                             "listing delayed messages needs feature level 3: upgrade all nodes of "
                             "this broker group");

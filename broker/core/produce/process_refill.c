@@ -65,7 +65,7 @@ enum status process_refill(struct broker *broker, struct request *request)
     struct operation_refill refill = {0};
     struct buf *entry = NULL;
     uint64_t count = 0;
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_BACKUPS)) {
         return request_fail(request, STATUS_NOT_SUPPORTED, "a refill needs feature level 3");
     }
     enum status status = decode(request, &refill, &count);
@@ -95,7 +95,7 @@ enum status process_refill_lite(struct broker *broker, struct request *request)
 {
     struct operation_refill_lite refill = {.messages = request->command->body};
     struct buf *entry = NULL;
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+    if (!machine_has(broker->machine, CAPABILITY_LITE_REFILLS)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "a refill of lite topics needs feature level 4");
     }

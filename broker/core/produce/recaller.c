@@ -674,7 +674,7 @@ enum status process_revoke(struct broker *broker, struct request *request)
         return request_fail(request, STATUS_INVALID_ARGUMENT, "this is no recall for %s",
                             broker->group->name.text);
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+    if (!machine_has(broker->machine, CAPABILITY_CLUSTER_RECALLS)) {
         return STATUS_NOT_SUPPORTED;
     }
     wanted.context = memcpy(mem_alloc(sizeof request->to), &request->to, sizeof request->to);

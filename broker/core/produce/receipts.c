@@ -85,7 +85,7 @@ static size_t propose(struct broker *broker, const struct held *held, size_t cou
             receipts->timers[receipts->count++] = held[taken].receipt;
         }
     }
-    bool wanted = receipts->count > 0 && machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
+    bool wanted = receipts->count > 0 && machine_has(broker->machine, CAPABILITY_CLUSTER_RECALLS);
     if (!wanted || proposer_begin(&broker->proposer, (size_t)receipts->count * RECEIPT_SIZE_ABOUT,
                                   &entry) != STATUS_OK) {
         free(receipts);

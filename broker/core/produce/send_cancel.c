@@ -73,7 +73,7 @@ enum status send_cancel(struct broker *broker, struct request *request,
         return request->channel->via != NULL ? STATUS_NOT_LEADER
                                              : relay_request(broker->relay, request, RELAY_REQUEST);
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+    if (!machine_has(broker->machine, CAPABILITY_CLUSTER_RECALLS)) {
         return request_fail(request, STATUS_MESSAGE_ILLEGAL,
                             "TIMER_DEL_UNIQKEY needs feature level 4; upgrade all nodes");
     }

@@ -140,7 +140,7 @@ static enum status check_change(const struct broker *broker, struct request *req
 {
     const struct quota_table *table = &broker->quotas->table;
     bool sets = sets_any(change);
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_QUOTAS)) {
         return request_fail(request, STATUS_NO_PERMISSION,
                             "quotas need feature level 3: upgrade all nodes of this broker group");
     }

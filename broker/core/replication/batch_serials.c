@@ -24,7 +24,7 @@ bool batch_number_last(struct proposer *proposer, struct batch *batch, enum oper
         return false; // A leader's own operation is never forwarded, so it needs no serial.
     }
     if (type == OPERATION_SERIAL || (!of_client && (batch->term != 0 || broker->group->metadata)) ||
-        machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+        !machine_has(broker->machine, CAPABILITY_SERIALS)) {
         batch->unnumbered_count++;
         return false;
     }

@@ -30,7 +30,7 @@ static bool forward(struct broker *broker, const struct offset_commit *commit)
 
 bool progress_take(struct broker *broker, const struct offset_commit *commit)
 {
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_6 ||
+    if (!machine_has(broker->machine, CAPABILITY_GATHERED_OFFSETS) ||
         !machine_offset_advances(broker->machine, commit)) {
         return false;
     }

@@ -45,7 +45,7 @@ static void on_logged(struct broker *broker, const struct waiter *waiter,
 static void log_step(struct broker *broker, uint64_t step_ms)
 {
     struct timekeeper *keeper = &broker->timekeeper;
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_CLOCK_STEPS)) {
         return;
     }
     enum clock_standing standing = broker->log_clock.standing;

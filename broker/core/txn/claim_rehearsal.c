@@ -116,7 +116,7 @@ void claim_rehearse(struct broker *broker, const struct reply_to *to, const stru
 {
     struct settle_waits *waits = &broker->txn->settle_waits;
     // Below feature level 2, a commit asks no other broker group.
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_2) {
+    if (!machine_has(broker->machine, CAPABILITY_CLAIMS)) {
         settle_respond(broker, to, CLAIM_NONE, "");
         return;
     }

@@ -134,7 +134,7 @@ static uint64_t looking_back(uint64_t time_ms)
 
 static uint32_t rule_of(const struct broker *broker)
 {
-    return machine_feature_level(broker->machine) < FEATURE_LEVEL_4
+    return !machine_has(broker->machine, CAPABILITY_SAME_MESSAGE)
                ? RULE_NONE
                : machine_identity_rule(broker->machine)->id;
 }
@@ -243,7 +243,7 @@ static bool put_verdict(struct round *round, const struct claim *claim, struct b
         return false;
     }
     if ((in_doubt || claim->finding == FOUND_NO_TOPIC) &&
-        machine_feature_level(round->broker->machine) >= FEATURE_LEVEL_3) {
+        machine_has(round->broker->machine, CAPABILITY_HALTED_CLAIMS)) {
         entry_put_expire(entry, &(struct operation_expire){.half_position = claim->position,
                                                            .halt = in_doubt ? HALT_IN_DOUBT
                                                                             : HALT_TOPIC_DELETED});

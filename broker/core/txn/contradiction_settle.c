@@ -38,7 +38,7 @@ static enum status find_open(const struct broker *broker, struct request *reques
                             trimmed ? TRIMMED
                                     : UNCONTRADICTED ", and no check-back has rolled it back");
     }
-    if (denied && machine_feature_level(broker->machine) < FEATURE_LEVEL_6) {
+    if (denied && !machine_has(broker->machine, CAPABILITY_DENIAL_RESENDS)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "resending a check-back's rollback needs feature level 6: finish "
                             "upgrading all nodes");

@@ -217,7 +217,7 @@ enum status denials_list(struct broker *broker, struct request *request,
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "storedFrom and storedBefore are milliseconds since the epoch");
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+    if (!machine_has(broker->machine, CAPABILITY_CONTRADICTIONS)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "listing rollbacks by check-back needs feature level 4");
     }

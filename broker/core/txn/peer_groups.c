@@ -29,7 +29,7 @@ struct errand {
 
 static bool is_logged(const struct peer_groups *groups)
 {
-    return machine_feature_level(groups->broker->machine) >= FEATURE_LEVEL_3;
+    return machine_has(groups->broker->machine, CAPABILITY_LOGGED_PEERS);
 }
 
 /* --- The table ---------------------------------------------------------------------------- */

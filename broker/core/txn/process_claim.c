@@ -148,7 +148,7 @@ static bool take_variants(const struct broker *broker, const struct command *com
 {
     struct slice text;
     struct buf bytes = {0};
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4 ||
+    if (!machine_has(broker->machine, CAPABILITY_SAME_MESSAGE) ||
         !command_find(command, "variants", &text)) {
         return true;
     }
@@ -205,7 +205,7 @@ enum status process_txn_claim(struct broker *broker, struct request *request)
     several_begin(&call->several, &request->to, on_all_applied);
     // Below feature level 2, as during an upgrade, claims cannot be logged. The search for earlier
     // commits still runs.
-    enum status status = machine_feature_level(broker->machine) >= FEATURE_LEVEL_2
+    enum status status = machine_has(broker->machine, CAPABILITY_CLAIMS)
                              ? propose(broker, call, slice_compare(claimant, self) < 0)
                              : STATUS_OK;
     several_proposed(broker, &call->several, status);

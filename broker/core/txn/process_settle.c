@@ -35,9 +35,9 @@ static void on_rechecked(struct broker *broker, const struct waiter *waiter,
 static void put_claim(const struct broker *broker, struct buf *entry,
                       const struct transaction *half)
 {
-    if (machine_feature_level(broker->machine) >= FEATURE_LEVEL_3) {
+    if (machine_has(broker->machine, CAPABILITY_OPERATOR_CLAIMS)) {
         entry_put_settle(entry, &(struct operation_settle){half->position, DECISION_CLAIM});
-    } else if (machine_feature_level(broker->machine) == FEATURE_LEVEL_2) {
+    } else if (machine_has(broker->machine, CAPABILITY_CLAIMS)) {
         entry_put_end(entry,
                       &(struct operation_end){.half_position = half->position,
                                               .half_offset = half->half_offset,

@@ -239,7 +239,7 @@ static void notify_holders(void *context, const struct twin_holder_list *list)
 static bool has_left_record(const struct broker *broker)
 {
     return broker->topology == NULL && broker->settings->metadata_offset == 0 &&
-           machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
+           machine_has(broker->machine, CAPABILITY_ANY_TOPIC_NOTICES);
 }
 
 static struct host replica_of(const struct topology *topology, const struct topology_group *group,
@@ -357,11 +357,11 @@ enum status process_holder_notice(struct broker *broker, struct request *request
     // Confirm an ANY_TOPIC notice only from feature level 4 on. Below that, a later leader might
     // not understand it.
     if (has_notice(broker, group, slice_text(ANY_TOPIC)) &&
-        machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+        machine_has(broker->machine, CAPABILITY_ANY_TOPIC_NOTICES)) {
         request_add_text(request, "anyTopic", slice_text("true"));
         return STATUS_OK;
     }
-    if (count == 0 || machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (count == 0 || !machine_has(broker->machine, CAPABILITY_ITEMS)) {
         return STATUS_OK;
     }
     // Only the last operation responds. Once the item table is full, it rejects all later items

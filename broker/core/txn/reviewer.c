@@ -63,7 +63,7 @@ static bool is_on_duty(const struct reviewer *reviewer)
 {
     const struct broker *broker = reviewer->broker;
     return broker != NULL && broker_leads(broker) && !broker->stopping &&
-           machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
+           machine_has(broker->machine, CAPABILITY_CONTRADICTIONS);
 }
 
 static void step_ended(struct reviewer *reviewer, bool failed)

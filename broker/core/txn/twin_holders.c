@@ -193,7 +193,7 @@ void twin_holders_tick(struct twin_holders *holders)
 {
     struct broker *broker = holders->broker;
     if (!broker_leads(broker) || broker->stopping ||
-        machine_feature_level(broker->machine) < FEATURE_LEVEL_2) {
+        !machine_has(broker->machine, CAPABILITY_CLAIMS)) {
         return;
     }
     uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
@@ -414,7 +414,7 @@ enum status twin_holders_forget(struct twin_holders *holders, const struct name 
         return STATUS_REHEARSED;
     }
     log_warn(broker->log, "operator removes a broker group from claims", "group=%s", group->text);
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_LOGGED_PEERS)) {
         peer_groups_drop(&holders->groups, name_slice(group));
         return STATUS_OK;
     }

@@ -81,10 +81,11 @@ static bool settle_level(struct group_host *host, const struct replica_view *vie
     }
     founding->since_ms = founding->since_ms == 0 ? now : founding->since_ms;
     uint32_t level = first_level(view, host->settings->feature_level_max, now - founding->since_ms);
-    if (level > FEATURE_LEVEL_1) {
+    if (LEVEL_HAS(level, CAPABILITY_LOGGED_LEVEL)) {
         propose(host, level);
+        return false;
     }
-    return level == FEATURE_LEVEL_1; // Level 1 is not logged: its release has no such command.
+    return level != 0; // Level 1 is not logged: its release has no such command.
 }
 
 void group_found(struct group_host *host)

@@ -60,7 +60,7 @@ static void propose_id(struct group_host *host, uint64_t now)
     struct broker *broker = &host->broker;
     struct item_key key = item_key(ITEM_LINEAGE, (struct slice){0});
     struct buf *entry = NULL;
-    if (!broker_leads(broker) || machine_feature_level(host->machine) < FEATURE_LEVEL_4 ||
+    if (!broker_leads(broker) || !machine_has(host->machine, CAPABILITY_LINEAGES) ||
         proposer_begin(&broker->proposer, OPERATION_SIZE, &entry) != STATUS_OK) {
         return;
     }

@@ -127,7 +127,7 @@ static void fork_topic(struct machine *machine, enum item_kind kind, struct slic
 void fork_group(struct machine *machine, uint64_t time_ms)
 {
     struct buf value = {0};
-    if (machine->feature_level < FEATURE_LEVEL_4) {
+    if (!machine_has(machine, CAPABILITY_FORKS)) {
         return;
     }
     time_ms = time_ms > machine->meta.clock_ms ? time_ms : machine->meta.clock_ms;
@@ -156,7 +156,7 @@ void fork_topic_grown(struct machine *machine, struct topic *topic)
 {
     struct slice name = name_slice(&topic->name);
     const struct item *last = item_of(machine, ITEM_TOPIC, name);
-    if (machine->feature_level >= FEATURE_LEVEL_4 && is_running(machine, last) && !last->present) {
+    if (machine_has(machine, CAPABILITY_FORKS) && is_running(machine, last) && !last->present) {
         watch(machine, name, machine->meta.clock_ms, slice_text(""));
     }
 }

@@ -42,7 +42,7 @@ void reader_confirm(struct machine *machine, struct slice pair, uint64_t since)
 {
     struct slice group;
     struct slice topic;
-    if (machine->feature_level < FEATURE_LEVEL_4 || !split(pair, &group, &topic) ||
+    if (!machine_has(machine, CAPABILITY_READERS) || !split(pair, &group, &topic) ||
         group_is_system(group) || !topic_has_item(topic) ||
         offset_row_find(machine, group, topic) == NULL) {
         return;
@@ -73,7 +73,7 @@ bool readers_include(const struct machine *machine, struct slice name)
         struct slice group;
         struct slice topic;
         if (is_reader(item, &group, &topic) && slice_equals(group, name)) {
-            return machine->feature_level >= FEATURE_LEVEL_4;
+            return machine_has(machine, CAPABILITY_READERS);
         }
     }
     return false;

@@ -24,7 +24,7 @@ static void park_commit(struct machine *machine, const struct waiting *waiting,
 static enum status park(struct machine *machine, const struct operation_relocate *relocate)
 {
     struct waiting waiting;
-    if (machine->feature_level < FEATURE_LEVEL_3 ||
+    if (!machine_has(machine, CAPABILITY_PAGED_DELAYS) ||
         waiting_find(machine, relocate->position, &waiting) != STATUS_OK || waiting.parked) {
         return STATUS_NOT_FOUND;
     }

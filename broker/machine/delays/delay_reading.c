@@ -44,7 +44,7 @@ bool machine_delayed_find(const struct machine *machine, uint64_t position,
 
 bool machine_commit_waits(const struct machine *machine, const struct transaction *committed)
 {
-    if (machine->feature_level < FEATURE_LEVEL_3) {
+    if (!machine_has(machine, CAPABILITY_PAGED_DELAYS)) {
         return machine_delayed_find(machine, committed->position, NULL);
     }
     const struct delay *delay = &committed->delay;

@@ -96,7 +96,7 @@ void resident_page(struct machine *machine, struct delayed *delayed)
 void delayed_page_some(struct machine *machine)
 {
     struct heap_node *first;
-    for (uint32_t i = 0; i < PAGED_PER_ENTRY && machine->feature_level >= FEATURE_LEVEL_3 &&
+    for (uint32_t i = 0; i < PAGED_PER_ENTRY && machine_has(machine, CAPABILITY_PAGED_DELAYS) &&
                          (first = heap_first(&machine->schedule)) != NULL;
          i++) {
         resident_page(machine, CONTAINER_OF(first, struct delayed, due));

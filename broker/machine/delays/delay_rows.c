@@ -128,7 +128,7 @@ enum status waiting_find(const struct machine *machine, uint64_t position, struc
     if (resident_find(machine, position, out)) {
         return STATUS_OK;
     }
-    if (machine->feature_level < FEATURE_LEVEL_3) {
+    if (!machine_has(machine, CAPABILITY_PAGED_DELAYS)) {
         return STATUS_NOT_FOUND;
     }
     struct slice place;

@@ -41,7 +41,7 @@ void timer_index_add(struct machine *machine, const struct topic *topic,
                      const struct message *message, uint64_t position, uint64_t due_ms)
 {
     struct slice text;
-    if (machine->feature_level < FEATURE_LEVEL_4 || !is_indexed(topic) ||
+    if (!machine_has(machine, CAPABILITY_CLUSTER_RECALLS) || !is_indexed(topic) ||
         !properties_find(message->properties, PROPERTY_TIMER_OUT_MS, &text) ||
         !properties_find(message->properties, PROPERTY_UNIQUE_KEY, &text)) {
         return;
@@ -61,7 +61,7 @@ void timer_index_add(struct machine *machine, const struct topic *topic,
 /* Indexes the row under keys[0], which is the hash of the message's UNIQ_KEY. */
 void timer_index_add_row(struct machine *machine, const struct delayed_row *row)
 {
-    if (machine->feature_level >= FEATURE_LEVEL_4 && row->key_count > 0 &&
+    if (machine_has(machine, CAPABILITY_CLUSTER_RECALLS) && row->key_count > 0 &&
         is_indexed(topic_by_id(machine, row->topic_id))) {
         struct key key = key_of(row->due_ms / PARTITION_MS, row->topic_id, row->keys[0],
                                 row->due_ms, row->position);
@@ -230,7 +230,7 @@ void timer_index_enter(struct machine *machine, uint64_t before_ms)
 {
     uint64_t first = first_needed(machine->meta.clock_ms);
     index_some(machine);
-    if (machine->feature_level >= FEATURE_LEVEL_4 && machine->meta.counters.delayed > 0 &&
+    if (machine_has(machine, CAPABILITY_CLUSTER_RECALLS) && machine->meta.counters.delayed > 0 &&
         first > first_needed(before_ms)) {
         struct key from = key_of(0, 0, 0, 0, 0);
         struct key to = key_of(first, 0, 0, 0, 0);

@@ -36,7 +36,7 @@ struct slice deletion_subject(struct slice key)
     return slice_from(key, valid ? AT_SUBJECT : key.size);
 }
 
-bool item_needs_level_4(struct slice key)
+bool item_needs_lives(struct slice key)
 {
     return key.data[0] == ITEM_READER || key.data[0] == ITEM_DELETION || key.data[0] == ITEM_LIFE ||
            key.data[0] == ITEM_FORK;

@@ -104,7 +104,8 @@ static inline struct slice item_key_slice(const struct item_key *key)
 }
 /* Returns ITEM_CLASSES if the key is empty or of an unknown kind. */
 enum item_class item_class_of(struct slice key);
-bool item_needs_level_4(struct slice key);
+/* True for the kinds of item that a broker group without CAPABILITY_LIVES cannot read. */
+bool item_needs_lives(struct slice key);
 /* Returns the key of an ITEM_LIFE. `kind` must be ITEM_TOPIC or ITEM_CONSUMER_GROUP, and `name` has
  * at most NAME_MAX_SIZE bytes. */
 struct item_key life_key(enum item_kind kind, struct slice name);

@@ -23,7 +23,7 @@ static struct item *life_of(const struct machine *machine, enum item_kind kind, 
 
 void life_follow(struct machine *machine, enum item_kind kind, struct slice name, uint64_t stamp)
 {
-    if (machine->feature_level < FEATURE_LEVEL_4 || name.size > NAME_MAX_SIZE ||
+    if (!machine_has(machine, CAPABILITY_LIVES) || name.size > NAME_MAX_SIZE ||
         (kind != ITEM_TOPIC && kind != ITEM_CONSUMER_GROUP)) {
         return;
     }
@@ -104,7 +104,7 @@ void lives_begin(struct machine *machine)
 
 void lives_follow(struct machine *machine, const struct operation *operation)
 {
-    if (machine->feature_level < FEATURE_LEVEL_4) {
+    if (!machine_has(machine, CAPABILITY_LIVES)) {
         return;
     }
     unsigned traits = operation_row_of(operation->type)->traits;

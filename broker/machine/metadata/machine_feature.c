@@ -12,39 +12,47 @@
 
 enum { ROW_SIZE = 4 };
 
-uint32_t machine_feature_level(const struct machine *machine)
+static bool gains(uint32_t before, uint32_t level, enum capability capability)
 {
-    return machine->feature_level;
+    return !LEVEL_HAS(before, capability) && LEVEL_HAS(level, capability);
 }
 
 void apply_feature_level(struct machine *machine, const struct operation *operation,
                          struct operation_result *result)
 {
+    uint32_t before = machine->feature_level;
     uint32_t level = operation->feature_level;
     (void)result;
-    if (level >= FEATURE_LEVEL_3 && machine->feature_level < FEATURE_LEVEL_3) {
+    if (gains(before, level, CAPABILITY_COMMIT_HISTORY)) {
         commit_history_begin(machine);
+    }
+    if (gains(before, level, CAPABILITY_HISTORY)) {
         topics_mark_ignored_retention(machine);
+    }
+    if (gains(before, level, CAPABILITY_ITEMS)) {
         items_begin(machine);
     }
-    bool reaches_4 = level >= FEATURE_LEVEL_4 && machine->feature_level < FEATURE_LEVEL_4;
-    if (reaches_4) {
+    if (gains(before, level, CAPABILITY_CLUSTER_RECALLS)) {
         timer_index_begin(machine);
-        if (lite_has_lmqs(machine)) {
-            lmq_horizon_renew(machine);
-        }
+    }
+    if (gains(before, level, CAPABILITY_LMQ_RETENTION) && lite_has_lmqs(machine)) {
+        lmq_horizon_renew(machine);
+    }
+    if (gains(before, level, CAPABILITY_SAME_MESSAGE)) {
         note_stale_commit(machine);
     }
-    bool reaches_5 = level >= FEATURE_LEVEL_5 && machine->feature_level < FEATURE_LEVEL_5;
+    // The steps above see the old level, and those below need the new one.
     if (level > machine->feature_level) {
         machine->feature_level = level;
         machine->dirty_size += ROW_SIZE;
     }
-    if (reaches_4) {
+    if (gains(before, level, CAPABILITY_LIVES)) {
         lives_begin(machine);
+    }
+    if (gains(before, level, CAPABILITY_SERIALS)) {
         senders_begin(machine);
     }
-    if (reaches_5) {
+    if (gains(before, level, CAPABILITY_IMPORTS_BY_TOPIC)) {
         imports_begin(machine);
     }
 }
@@ -55,11 +63,11 @@ enum status feature_level_load(struct machine *machine)
     struct key key = key_family_first(KEY_FEATURE_LEVEL);
     enum status status = kv_get(machine->kv, key_slice(&key), &value);
     if (status != STATUS_OK) {
-        machine->feature_level = FEATURE_LEVEL_1;
+        machine->feature_level = capability_level(CAPABILITY_BASICS);
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     machine->feature_level = value.size == ROW_SIZE ? le32_get(value.data) : 0;
-    if (machine->feature_level <= FEATURE_LEVEL_1) {
+    if (!machine_has(machine, CAPABILITY_LOGGED_LEVEL)) {
         return STATUS_CORRUPT;
     }
     return machine->feature_level > FEATURE_LEVEL_SUPPORTED ? STATUS_REFUSED : STATUS_OK;
@@ -67,7 +75,7 @@ enum status feature_level_load(struct machine *machine)
 
 void feature_level_checkpoint(const struct machine *machine, struct kv_batch *batch)
 {
-    if (machine->feature_level > FEATURE_LEVEL_1) {
+    if (machine_has(machine, CAPABILITY_LOGGED_LEVEL)) {
         uint8_t row[ROW_SIZE];
         struct key key = key_family_first(KEY_FEATURE_LEVEL);
         le32_put(row, machine->feature_level);

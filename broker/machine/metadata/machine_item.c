@@ -76,7 +76,7 @@ static void store(struct machine *machine, struct slice key, uint64_t stamp, boo
                   struct slice value)
 {
     item_store(machine, key, stamp, present, value);
-    if (!present && key.data[0] == ITEM_USER && machine->feature_level >= FEATURE_LEVEL_4) {
+    if (!present && key.data[0] == ITEM_USER && machine_has(machine, CAPABILITY_USER_STAMPS)) {
         end_quotas(machine, slice_from(key, 1), stamp);
     } else if (!present && key.data[0] == ITEM_READER) {
         // If the consumer group still has offsets here, record it as a reader again, with a stamp
@@ -110,7 +110,7 @@ static void follow(struct machine *machine, enum item_kind kind, struct slice na
 void items_follow(struct machine *machine, const struct operation *operation,
                   const struct operation_result *result)
 {
-    if (machine->feature_level < FEATURE_LEVEL_3 || result->status != STATUS_OK) {
+    if (!machine_has(machine, CAPABILITY_ITEMS) || result->status != STATUS_OK) {
         return;
     }
     lives_follow(machine, operation);
@@ -337,9 +337,9 @@ static enum status replace(struct machine *machine, struct operation_item put,
 
 static enum status change(struct machine *machine, const struct operation_item *put)
 {
-    uint32_t level =
-        put->mode > ITEM_DROP || item_needs_level_4(put->key) ? FEATURE_LEVEL_4 : FEATURE_LEVEL_3;
-    if (machine->feature_level < level) {
+    enum capability needed =
+        put->mode > ITEM_DROP || item_needs_lives(put->key) ? CAPABILITY_LIVES : CAPABILITY_ITEMS;
+    if (!machine_has(machine, needed)) {
         return STATUS_NOT_SUPPORTED;
     }
     struct item *item = machine_item_find(machine, put->key);

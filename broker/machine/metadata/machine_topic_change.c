@@ -6,7 +6,7 @@ void topic_change(struct machine *machine, const struct operation_topic_put *put
 {
     const struct topic *before = topic_find(machine, put->config.name);
     bool existed = before != NULL;
-    bool grows = existed && !put->create_only && machine->feature_level >= FEATURE_LEVEL_3 &&
+    bool grows = existed && !put->create_only && machine_has(machine, CAPABILITY_HALTED_CLAIMS) &&
                  put->config.read_queue_count > before->read_queue_count;
     result->status = existed && put->create_only ? STATUS_OK : topic_put(machine, &put->config);
     if (result->status == STATUS_OK && (!existed || grows)) {

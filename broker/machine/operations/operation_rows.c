@@ -2,7 +2,7 @@
 #include "broker/machine/items/items.h"
 #include "broker/machine/items/users.h"
 #include "broker/machine/operations/layout.h"
-#include "common/base/cluster/feature_level.h"
+#include "common/base/cluster/capability.h"
 #include "common/base/name.h"
 #include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/attributes/lite_names.h"
@@ -191,8 +191,9 @@ enum {
 #define FAMILY(member) _Generic(MEMBER(member), struct operation_review: FAMILY_REVIEW, \
     struct operation_mirror: FAMILY_MIRROR, struct operation_history: FAMILY_HISTORY, \
     struct operation_lite: FAMILY_LITE, default: FAMILY_NONE)
-#define RULES(level, version, version_max, author, gate, result, ...) \
-    level, version, version_max, AUTHOR_##author, GATE_##gate, RESULT_##result, __VA_ARGS__
+#define RULES(capability, version, version_max, author, gate, result, ...) \
+    CAPABILITY_##capability, version, version_max, AUTHOR_##author, GATE_##gate, RESULT_##result, \
+    __VA_ARGS__
 #define ROW(name, number, member, purpose, rules, apply, foresee, valid, form, ...) \
     [number] = {#name, purpose, RULES rules, .family = FAMILY(member), \
                 .layout = &(const struct layout){FORM_##form, sizeof MEMBER(member), \

@@ -2,8 +2,8 @@
  * target and docs/internals/log-operations.md are all generated from OPERATION_TABLE.
  *
  * To add an operation, declare its struct and its row here, and write its apply function. A
- * released row is part of the log's format, so a new meaning needs a new row or version, at a new
- * feature level. Pure; any thread. */
+ * released row is part of the log's format, so a new meaning needs a new row or version, and a
+ * capability at a new feature level (capability.h). Pure; any thread. */
 #ifndef BROKER_MACHINE_OPERATIONS_OPERATION_TABLE_H
 #define BROKER_MACHINE_OPERATIONS_OPERATION_TABLE_H
 
@@ -465,7 +465,7 @@ struct operation_receipts {
 /* The table of all operations. Each row has this form:
  *
  *   OWN(NAME, number, member, purpose,
- *       (feature level, version written, highest version, author, gate, result, traits[, subject]),
+ *       (capability, version written, highest version, author, gate, result, traits[, subject]),
  *       apply, foresee, valid,
  *       form, fields...)
  *
@@ -477,40 +477,41 @@ struct operation_receipts {
 // clang-format off
 #define OPERATION_TABLE(OWN, SHARED)                                                               \
     SHARED(MESSAGE, 1, messages, "One message, or the messages of one batch: all or none.",        \
-        (1, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES | ONCE),                                 \
+        (BASICS, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES | ONCE),                            \
         apply_message, foresee_nothing, any_body,                                                  \
         PACKED, REST(messages, 1, ANY_SIZE))                                                       \
     SHARED(HALF, 2, half, "One half message.",                                                     \
-        (1, 2, 2, CLIENT, HELD, MESSAGE, STORES | ONCE | PREPARES),                                \
+        (BASICS, 2, 2, CLIENT, HELD, MESSAGE, STORES | ONCE | PREPARES),                           \
         apply_half, foresee_nothing, any_body,                                                     \
         PACKED, LE(half.first_check_ms, 8), ZERO(4), REST(half.message, 1, ANY_SIZE))              \
     OWN(END, 3, end, "A producer's decision on a half message.",                                   \
-        (1, 1, 1, CLIENT, HELD, TRANSACTION, 0, ABOUT(TRANSACTION, end.half_position)),            \
+        (BASICS, 1, 1, CLIENT, HELD, TRANSACTION, 0, ABOUT(TRANSACTION, end.half_position)),       \
         apply_end, contradiction_foresee, end_valid,                                               \
         MAP, SHOWN(end.half_position), INT(end.half_offset), INT(end.decision),                    \
         INT(end.from_check), TEXT(end.producer_group, GROUP_NAME_MAX),                             \
         UNLESS_ZERO(end.grace_ms, UINT64_MAX))                                                     \
     OWN(CHECKED, 4, checked, "Checks that were handed to producers.",                              \
-        (1, 1, 1, LEADER, HELD, NONE, 0), apply_checked, foresee_nothing, any_body,                \
+        (BASICS, 1, 1, LEADER, HELD, NONE, 0), apply_checked, foresee_nothing, any_body,           \
         MAP, INT(checked.next_check_ms),                                                           \
         LIST(checked.half_positions, checked.count, INT(checked.half_positions[0])))               \
     OWN(EXPIRE, 5, expire, "A half message waits for an operator from now on.",                    \
-        (1, 1, 1, LEADER, HELD, TRANSACTION, 0, ABOUT(TRANSACTION, expire.half_position)),         \
+        (BASICS, 1, 1, LEADER, HELD, TRANSACTION, 0, ABOUT(TRANSACTION, expire.half_position)),    \
         apply_expire, foresee_nothing, any_body,                                                   \
         MAP, SHOWN(expire.half_position), INT(expire.age),                                         \
         UNLESS_ZERO(expire.halt, HALT_IN_DOUBT))                                                   \
     OWN(SETTLE, 6, settle, "An operator's decision, or an order to check anew.",                   \
-        (1, 1, 1, CLIENT, HELD, TRANSACTION, 0, ABOUT(TRANSACTION, settle.half_position)),         \
+        (BASICS, 1, 1, CLIENT, HELD, TRANSACTION, 0, ABOUT(TRANSACTION, settle.half_position)),    \
         apply_settle, foresee_nothing, settle_valid,                                               \
         MAP, SHOWN(settle.half_position), INT(settle.decision))                                    \
     OWN(OFFSETS, 7, offsets, "Consumer offsets.",                                                  \
-        (1, 2, 2, CLIENT, HELD, NONE, 0), apply_offsets, foresee_nothing, any_body,                \
+        (BASICS, 2, 2, CLIENT, HELD, NONE, 0), apply_offsets, foresee_nothing, any_body,           \
         MAP, LIST(offsets.commits, offsets.count, TEXT(offsets.commits[0].group, GROUP_NAME_MAX),  \
              TEXT(offsets.commits[0].topic, TOPIC_NAME_DERIVED_MAX),                               \
              INT(offsets.commits[0].queue_id),                                                     \
              INT(offsets.commits[0].offset), INT(offsets.commits[0].reset)))                       \
     OWN(TOPIC_PUT, 8, topic_put, "Creates or changes a topic.",                                    \
-        (1, 1, 1, CLIENT, PASSES, NONE, PUTS | SETS_TOPICS, ABOUT(TOPIC, topic_put.config.name)),  \
+        (BASICS, 1, 1, CLIENT, PASSES, NONE, PUTS | SETS_TOPICS,                                   \
+         ABOUT(TOPIC, topic_put.config.name)),                                                     \
         apply_topic_put, foresee_nothing, any_body,                                                \
         MAP, TEXT(topic_put.config.name, TOPIC_NAME_DERIVED_MAX),                                  \
         INT(topic_put.config.read_queue_count), INT(topic_put.config.write_queue_count),           \
@@ -518,251 +519,269 @@ struct operation_receipts {
         INT(topic_put.config.multi_tag), TEXT(topic_put.config.attributes, TOPIC_ATTRIBUTES_MAX),  \
         INT(topic_put.create_only), INT(topic_put.config.unique_window_s))                         \
     SHARED(TOPIC_DELETE, 9, topic_delete, "Deletes a topic.",                                      \
-        (1, 1, 1, CLIENT, PASSES, NONE, DELETES | AWAITED, ABOUT(TOPIC, topic_delete)),            \
+        (BASICS, 1, 1, CLIENT, PASSES, NONE, DELETES | AWAITED, ABOUT(TOPIC, topic_delete)),       \
         apply_topic_delete, foresee_nothing, any_body,                                             \
         MAP, TEXT(topic_delete, TOPIC_NAME_DERIVED_MAX))                                           \
     SHARED(GROUP_PUT, 10, group_put, "Creates or changes a consumer group.",                       \
-        (1, 1, 1, CLIENT, PASSES, NONE, PUTS, ABOUT(GROUP, group_put.config.name)),                \
+        (BASICS, 1, 1, CLIENT, PASSES, NONE, PUTS, ABOUT(GROUP, group_put.config.name)),           \
         apply_group_put, foresee_nothing, any_body,                                                \
         MAP, GROUP_FIELDS)                                                                         \
     OWN(GROUP_DELETE, 11, group_delete, "Deletes a consumer group.",                               \
-        (1, 2, 2, CLIENT, PASSES, NONE, RETURNS_POPS | DELETES | AWAITED,                          \
+        (BASICS, 2, 2, CLIENT, PASSES, NONE, RETURNS_POPS | DELETES | AWAITED,                     \
          ABOUT(GROUP, group_delete.name)),                                                         \
         apply_group_delete, foresee_nothing, any_body,                                             \
         MAP, TEXT(group_delete.name, GROUP_NAME_MAX), INT(group_delete.clean_offsets))             \
     SHARED(TICK, 12, messages, "Time passes, so that old outcomes are forgotten.",                 \
-        (1, 1, 1, CLIENT, PASSES, NONE, IDLE), apply_tick, foresee_nothing, any_body,              \
+        (BASICS, 1, 1, CLIENT, PASSES, NONE, IDLE), apply_tick, foresee_nothing, any_body,         \
         MAP, NO_FIELD)                                                                             \
     OWN(CUT, 13, cut, "Retention trims the oldest segments of the log.",                           \
-        (1, 1, 1, LEADER, PASSES, NONE, 0), apply_cut, segment_usage_foresee, any_body,            \
+        (BASICS, 1, 1, LEADER, PASSES, NONE, 0), apply_cut, segment_usage_foresee, any_body,       \
         MAP, INT(cut.position), UNLESS_ZERO(cut.early_segments, UINT64_MAX))                       \
     OWN(LOCK, 14, lock, "Queue locks of orderly consumers.",                                       \
-        (1, 1, 1, EITHER, HELD, LOCK, 0), apply_lock, foresee_nothing, any_body,                   \
+        (BASICS, 1, 1, EITHER, HELD, LOCK, 0), apply_lock, foresee_nothing, any_body,              \
         MAP, RANGE(lock.action, LOCK_TAKE, LOCK_EXTEND), TEXT(lock.group, GROUP_NAME_MAX),         \
         TEXT(lock.client, CLIENT_ID_MAX), RANGE(lock.lease_ms, 0, LOCK_LEASE_MAX_MS),              \
         INT(lock.since_ms),                                                                        \
         LIST(lock.places, lock.count, TEXT(lock.places[0].topic, TOPIC_NAME_DERIVED_MAX),          \
              INT(lock.places[0].queue_id)))                                                        \
     SHARED(DELAYED, 15, delayed, "One message that becomes visible later.",                        \
-        (1, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES | ONCE | DELAYS),                        \
+        (BASICS, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES | ONCE | DELAYS),                   \
         apply_delayed, foresee_nothing, any_body,                                                  \
         PACKED, DELAY_FIELDS(delayed.delay), REST(delayed.message, 1, ANY_SIZE))                   \
     OWN(FIRE, 16, fire, "A delayed message is due, and becomes visible.",                          \
-        (1, 1, 1, LEADER, HELD, NONE, 0), apply_fire, delayed_foresee, any_body,                   \
+        (BASICS, 1, 1, LEADER, HELD, NONE, 0), apply_fire, delayed_foresee, any_body,              \
         MAP, SHOWN(fire.position))                                                                 \
     SHARED(HALF_DELAYED, 17, half, "One half message whose delay begins with its commit.",         \
-        (1, 2, 2, CLIENT, HELD, MESSAGE, STORES | ONCE | PREPARES | DELAYS),                       \
+        (BASICS, 2, 2, CLIENT, HELD, MESSAGE, STORES | ONCE | PREPARES | DELAYS),                  \
         apply_half, foresee_nothing, any_body,                                                     \
         PACKED, LE(half.first_check_ms, 8), DELAY_FIELDS(half.delay),                              \
         REST(half.message, 1, ANY_SIZE))                                                           \
     OWN(RECALL, 18, recall, "The sender takes a delayed message back.",                            \
-        (1, 2, 2, CLIENT, HELD, NONE, 0), apply_recall, delayed_foresee, any_body,                 \
+        (BASICS, 2, 2, CLIENT, HELD, NONE, 0), apply_recall, delayed_foresee, any_body,            \
         MAP, INT(recall.position), TEXT(recall.topic, TOPIC_NAME_DERIVED_MAX),                     \
         TEXT(recall.unique_key, KEY_SIZE_MAX))                                                     \
     SHARED(POP, 19, pop, "Messages of a queue are handed to a consumer.",                          \
-        (1, 2, 2, CLIENT, HELD, POP, CONSUMES, ABOUT(GROUP, pop.group)),                           \
+        (BASICS, 2, 2, CLIENT, HELD, POP, CONSUMES, ABOUT(GROUP, pop.group)),                      \
         apply_pop, popped_foresee, any_body,                                                       \
         MAP, POP_FIELDS)                                                                           \
     OWN(ACK, 20, ack, "Popped messages are done with.",                                            \
-        (1, 1, 1, CLIENT, HELD, NONE, 0), apply_ack, popped_foresee, any_body,                     \
+        (BASICS, 1, 1, CLIENT, HELD, NONE, 0), apply_ack, popped_foresee, any_body,                \
         MAP, TEXT(ack.group, GROUP_NAME_MAX), TEXT(ack.topic, TOPIC_NAME_DERIVED_MAX),             \
         LIST(ack.deliveries, ack.count, DELIVERY_FIELDS(ack.deliveries[0])))                       \
     SHARED(INVISIBLE, 21, invisible, "A popped message comes again at another time.",              \
-        (1, 1, 1, CLIENT, HELD, POP, ONCE), apply_invisible, popped_foresee, any_body,             \
+        (BASICS, 1, 1, CLIENT, HELD, POP, ONCE), apply_invisible, popped_foresee, any_body,        \
         MAP, INVISIBLE_FIELDS(invisible))                                                          \
     OWN(MODE_PUT, 22, mode_put, "Whether a consumer group pulls or pops a topic.",                 \
-        (1, 2, 2, CLIENT, PASSES, NONE, RETURNS_POPS), apply_mode_put, foresee_nothing, any_body,  \
+        (BASICS, 2, 2, CLIENT, PASSES, NONE, RETURNS_POPS),                                        \
+        apply_mode_put, foresee_nothing, any_body,                                                 \
         MAP, TEXT(mode_put.group, GROUP_NAME_MAX), TEXT(mode_put.topic, TOPIC_NAME_DERIVED_MAX),   \
         RANGE(mode_put.mode, REQUEST_MODE_PULL, REQUEST_MODE_POP), INT(mode_put.share_count))      \
     SHARED(FEATURE_LEVEL, 23, feature_level,                                                       \
         "Raises the feature level, once all members can read that level.",                         \
-        (1, 1, 1, LEADER, PASSES, NONE, AWAITED), apply_feature_level, foresee_nothing, any_body,  \
-        MAP, RANGE(feature_level, FEATURE_LEVEL_2, FEATURE_LEVEL_SUPPORTED))                       \
+        (BASICS, 1, 1, LEADER, PASSES, NONE, AWAITED),                                             \
+        apply_feature_level, foresee_nothing, any_body,                                            \
+        MAP, RANGE(feature_level, CAPABILITY_LOGGED_LEVEL, FEATURE_LEVEL_SUPPORTED))               \
     SHARED(RELOCATE, 24, relocate, "A pending half or delayed message is copied forward.",         \
-        (2, 1, 1, LEADER, PASSES, NONE, LAX), apply_relocate_or_park, delayed_foresee, any_body,   \
+        (RELOCATION, 1, 1, LEADER, PASSES, NONE, LAX),                                             \
+        apply_relocate_or_park, delayed_foresee, any_body,                                         \
         PACKED, LE(relocate.position, 8), REST(relocate.message, 1, ANY_SIZE))                     \
     OWN(CLAIM, 25, claim,                                                                          \
         "Another broker group asks to deliver a transaction.",                                     \
-        (2, 1, 1, LEADER, PASSES, NONE, LAX), apply_claim, contradiction_foresee, any_body,        \
+        (CLAIMS, 1, 1, LEADER, PASSES, NONE, LAX), apply_claim, contradiction_foresee, any_body,   \
         MAP, BYTES(claim.identity), INT(claim.outranks), VARIANT(claim.variant))                   \
     OWN(RESOLVE, 26, resolve, "The outcome of this group's own claim.",                            \
-        (2, 1, 1, LEADER, HELD, NONE, LAX, ABOUT(TRANSACTION, resolve.half_position)),             \
+        (CLAIMS, 1, 1, LEADER, HELD, NONE, LAX, ABOUT(TRANSACTION, resolve.half_position)),        \
         apply_resolve, foresee_nothing, any_body,                                                  \
         MAP, SHOWN(resolve.half_position), INT(resolve.granted))                                   \
     OWN(OFFSET_SET, 27, offset_set, "A consumer offset that may be lower than the stored one.",    \
-        (2, 1, 1, CLIENT, HELD, NONE, LAX | CONSUMES, ABOUT(GROUP, offset_set.commit.group)),      \
+        (LOWER_COMMITS, 1, 1, CLIENT, HELD, NONE, LAX | CONSUMES,                                  \
+         ABOUT(GROUP, offset_set.commit.group)),                                                   \
         apply_offset_set, foresee_nothing, any_body,                                               \
         MAP, TEXT(offset_set.commit.group, GROUP_NAME_MAX),                                        \
         TEXT(offset_set.commit.topic, TOPIC_NAME_DERIVED_MAX), INT(offset_set.commit.queue_id),    \
         INT(offset_set.commit.offset), INT(offset_set.deadline_ms))                                \
     SHARED(POP_ORDERED, 28, pop, "POP that blocks the queue until its messages are done.",         \
-        (2, 1, 1, CLIENT, HELD, POP, LAX | CONSUMES, ABOUT(GROUP, pop.group)),                     \
+        (ORDERED_POPS, 1, 1, CLIENT, HELD, POP, LAX | CONSUMES, ABOUT(GROUP, pop.group)),          \
         apply_pop, popped_foresee, any_body,                                                       \
         MAP, POP_FIELDS, RANGE(pop.attempt, POP_ORDERED_NO_ID, UINT64_MAX))                        \
     OWN(DEAD_LETTER, 29, dead_letter, "A popped message moves to the dead-letter topic.",          \
-        (2, 1, 1, CLIENT, HELD, NONE, LAX | STORES | ARRIVES | ONCE | BURIES),                     \
+        (POP_DEAD_LETTERS, 1, 1, CLIENT, HELD, NONE, LAX | STORES | ARRIVES | ONCE | BURIES),      \
         apply_dead_letter, popped_foresee, any_body,                                               \
         PACKED, SIZED_MAP(TEXT(dead_letter.group, GROUP_NAME_MAX),                                 \
                   TEXT(dead_letter.topic, TOPIC_NAME_DERIVED_MAX),                                 \
                   TUPLE(dead_letter.delivery, DELIVERY_FIELDS(dead_letter.delivery))),             \
         REST(dead_letter.message, 1, ANY_SIZE))                                                    \
     SHARED(GROUP_PUT_POLICY, 30, group_put, "GROUP_PUT with a retry policy.",                      \
-        (2, 1, 1, CLIENT, PASSES, NONE, LAX | PUTS, ABOUT(GROUP, group_put.config.name)),          \
+        (RETRY_POLICIES, 1, 1, CLIENT, PASSES, NONE, LAX | PUTS,                                   \
+         ABOUT(GROUP, group_put.config.name)),                                                     \
         apply_group_put, foresee_nothing, group_put_valid,                                         \
         MAP, GROUP_FIELDS, POLICY_FIELD(group_put.config.retry_policy))                            \
     SHARED(RENEW, 31, invisible, "INVISIBLE that keeps the delivery's handle valid.",              \
-        (2, 1, 1, CLIENT, HELD, POP, LAX | ONCE), apply_invisible, popped_foresee, any_body,       \
+        (KEPT_HANDLES, 1, 1, CLIENT, HELD, POP, LAX | ONCE),                                       \
+        apply_invisible, popped_foresee, any_body,                                                 \
         MAP, INVISIBLE_FIELDS(invisible), IMPLIED(invisible.keep_handle))                          \
     SHARED(USER_PUT, 32, user_put, "Replaces or deletes a user with its policies.",                \
-        (2, 1, 1, CLIENT, UNTIL_TAKEOVER, NONE, LAX | PUTS | AWAITED, ABOUT(USER, user_put.name)), \
+        (USERS, 1, 1, CLIENT, UNTIL_TAKEOVER, NONE, LAX | PUTS | AWAITED,                          \
+         ABOUT(USER, user_put.name)),                                                              \
         apply_user_put, foresee_nothing, any_body,                                                 \
         PACKED, LE(user_put.revision, 8), SIZED(user_put.name, 1, 1, UINT8_MAX),                   \
         REST(user_put.record, 0, USER_RECORD_MAX))                                                 \
     OWN(PEER, 33, peer, "What is known of another broker group.",                                  \
-        (3, 1, 1, LEADER, PASSES, NONE, LAX | IDLE), apply_peer, foresee_nothing, peer_valid,      \
+        (LOGGED_PEERS, 1, 1, LEADER, PASSES, NONE, LAX | IDLE),                                    \
+        apply_peer, foresee_nothing, peer_valid,                                                   \
         MAP, TEXT(peer.name, NAME_MAX_SIZE), RANGE(peer.kind, PEER_FORGOTTEN, PEER_RAFTMQ),        \
         INT(peer.clock_ms), INT(peer.complete))                                                    \
     OWN(ITEM, 34, item, "Changes an item.",                                                        \
-        (3, 1, 1, EITHER, UNTIL_TAKEOVER, NONE, RETURNS_POPS | SETS_TOPICS),                       \
+        (ITEMS, 1, 1, EITHER, UNTIL_TAKEOVER, NONE, RETURNS_POPS | SETS_TOPICS),                   \
         apply_item, foresee_nothing, item_valid,                                                   \
         PACKED, LE_RANGE(item.mode, 1, ITEM_WRITE, ITEM_CARRY_OUT),                                \
         LE_RANGE(item.stamp, 8, 0, INT64_MAX), SIZED(item.key, 2, 0, ANY_SIZE),                    \
         REST(item.value, 0, ITEM_VALUE_MAX))                                                       \
     OWN(CLOCK, 40, clock, "The log's time has stepped.",                                           \
-        (3, 1, 1, LEADER, PASSES, NONE, LAX), apply_clock, foresee_nothing, any_body,              \
+        (CLOCK_STEPS, 1, 1, LEADER, PASSES, NONE, LAX), apply_clock, foresee_nothing, any_body,    \
         PACKED, LE(clock.step_ms, 8), LE(clock.unconfirmed, 1))                                    \
     OWN(RELEASE, 47, release, "A popped message did not reach a consumer.",                        \
-        (3, 1, 1, CLIENT, HELD, NONE, LAX | ONCE), apply_release, popped_foresee, any_body,        \
+        (POP_RELEASE, 1, 1, CLIENT, HELD, NONE, LAX | ONCE),                                       \
+        apply_release, popped_foresee, any_body,                                                   \
         MAP, INVISIBLE_FIELDS(release.invisible), INT(release.origin))                             \
     OWN(FIRE_DUE, 48, fire_due, "FIRE of a paged message, with a body from the store.",            \
-        (3, 1, 1, LEADER, HELD, NONE, LAX), apply_fire, delayed_foresee, any_body,                 \
+        (PAGED_DELAYS, 1, 1, LEADER, HELD, NONE, LAX), apply_fire, delayed_foresee, any_body,      \
         PACKED, LE(fire_due.topic_id, 8), LE(fire_due.due_ms, 8), SHOWN(fire_due.position),        \
         REST(fire_due.message, 0, ANY_SIZE))                                                       \
     SHARED(RELOCATE_PINNED, 49, relocate, "RELOCATE of a visible message.",                        \
-        (3, 1, 1, LEADER, HELD, NONE, LAX), apply_relocate_or_park, pinned_foresee, any_body,      \
+        (VISIBLE_RELOCATION, 1, 1, LEADER, HELD, NONE, LAX),                                       \
+        apply_relocate_or_park, pinned_foresee, any_body,                                          \
         PACKED, LE(relocate.position, 8), LE(relocate.pin.segment, 8),                             \
         LE_RANGE(relocate.pin.from, 8, 1, UINT64_MAX), REST(relocate.message, 1, ANY_SIZE))        \
     SHARED(GROUP_PUT_ATTRIBUTES, 54, group_put, "GROUP_PUT that changes attributes.",              \
-        (3, 1, 1, CLIENT, PASSES, NONE, LAX | PUTS, ABOUT(GROUP, group_put.config.name)),          \
+        (GROUP_ATTRIBUTES, 1, 1, CLIENT, PASSES, NONE, LAX | PUTS,                                 \
+         ABOUT(GROUP, group_put.config.name)),                                                     \
         apply_group_put, foresee_nothing, group_put_valid,                                         \
         MAP, GROUP_FIELDS, POLICY_FIELD(group_put.config.retry_policy),                            \
         TEXT(group_put.config.attributes, GROUP_ATTRIBUTES_MAX))                                   \
     SHARED(LITE_MESSAGE, 55, lite, "MESSAGE that also enters lite queues.",                        \
-        (3, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES | ONCE),                                 \
+        (LITE_QUEUES, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES | ONCE),                       \
         apply_lite_message, lite_foresee, lite_valid,                                              \
         PACKED, LITE_FIELDS(LE(lite.queue_quota, 4)))                                              \
     SHARED(LITE_SYNC, 56, lite, "Changes a client's lite subscriptions.",                          \
-        (3, 1, 1, EITHER, HELD, POP, 0), apply_lite_sync, foresee_nothing, lite_valid,             \
+        (LITE_QUEUES, 1, 1, EITHER, HELD, POP, 0), apply_lite_sync, foresee_nothing, lite_valid,   \
         PACKED, LITE_FIELDS(LITE_UNUSED))                                                          \
     SHARED(LITE_POP, 57, lite, "Messages of a lite queue are handed to a consumer.",               \
-        (3, 1, 1, CLIENT, HELD, POP, CONSUMES, ABOUT(GROUP, lite.group)),                          \
+        (LITE_QUEUES, 1, 1, CLIENT, HELD, POP, CONSUMES, ABOUT(GROUP, lite.group)),                \
         apply_lite_pop, lite_foresee, lite_valid,                                                  \
         PACKED, LITE_FIELDS(LE(lite.offset_mask, 4)))                                              \
     SHARED(LITE_SETTLE, 58, lite, "Ends or changes such a delivery.",                              \
-        (3, 1, 1, CLIENT, HELD, NONE, ARRIVES | BURIES),                                           \
+        (LITE_QUEUES, 1, 1, CLIENT, HELD, NONE, ARRIVES | BURIES),                                 \
         apply_lite_settle, lite_foresee, lite_valid,                                               \
         PACKED, LITE_FIELDS(LITE_UNUSED))                                                          \
     SHARED(LITE_SEEK, 59, lite, "Sets a consumer group's offset in a lite queue.",                 \
-        (3, 1, 1, CLIENT, HELD, NONE, CONSUMES, ABOUT(GROUP, lite.group)),                         \
+        (LITE_QUEUES, 1, 1, CLIENT, HELD, NONE, CONSUMES, ABOUT(GROUP, lite.group)),               \
         apply_lite_seek, lite_foresee, lite_valid,                                                 \
         PACKED, LITE_FIELDS(LITE_UNUSED))                                                          \
     SHARED(LITE_SWEEP, 60, lite, "Removes deleted or expired messages from a lite queue.",         \
-        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_lite_sweep, lite_foresee, lite_valid,            \
+        (LITE_QUEUES, 1, 1, LEADER, PASSES, NONE, 0), apply_lite_sweep, lite_foresee, lite_valid,  \
         PACKED, LITE_FIELDS(LE(lite.drops_queue, 4)))                                              \
     SHARED(MIRROR, 63, mirror, "Starts, steers or ends a mirror.",                                 \
-        (3, 1, 1, LEADER, PASSES, NONE, IMPORTS), apply_mirror, foresee_nothing, mirror_valid,     \
+        (MIRRORS, 1, 1, LEADER, PASSES, NONE, IMPORTS),                                            \
+        apply_mirror, foresee_nothing, mirror_valid,                                               \
         PACKED, MIRROR_FIELDS(LE_AS("rate or fence_owner", mirror.rate, 8),                        \
                               LE(mirror.source_version, 8)))                                       \
     SHARED(IMPORT, 64, mirror, "Messages of a mirror's source.",                                   \
-        (3, 1, 1, LEADER, PASSES, NONE, ARRIVES | IMPORTS),                                        \
+        (MIRRORS, 1, 1, LEADER, PASSES, NONE, ARRIVES | IMPORTS),                                  \
         apply_mirror, import_foresee, mirror_valid,                                                \
         PACKED, MIRROR_FIELDS(LE(mirror.first_offset, 8), LE(mirror.queue_id, 8)))                 \
     SHARED(CARRY, 65, mirror, "Half messages, delays, offsets and pops of a mirror's source.",     \
-        (3, 1, 1, LEADER, PASSES, NONE, IMPORTS), apply_mirror, carry_foresee, mirror_valid,       \
+        (MIRRORS, 1, 1, LEADER, PASSES, NONE, IMPORTS), apply_mirror, carry_foresee, mirror_valid, \
         PACKED, MIRROR_FIELDS(LE(mirror.first_check_ms, 8), LE_AS("unused", mirror.queue_id, 8)))  \
     OWN(BACKUP, 66, backup, "Records an upload to the archive.",                                   \
-        (3, 1, 1, LEADER, PASSES, NONE, LAX | IDLE), apply_backup, foresee_nothing, backup_valid,  \
+        (BACKUPS, 1, 1, LEADER, PASSES, NONE, LAX | IDLE),                                         \
+        apply_backup, foresee_nothing, backup_valid,                                               \
         PACKED, LE_RANGE(backup.action, 1, BACKUP_BEGIN, BACKUP_REWIND), LE(backup.writer, 8),     \
         LE(backup.lineage, 8), LE(backup.term, 8), LE(backup.first_index, 8),                      \
         LE(backup.first_position, 8), LE(backup.index, 8), LE(backup.position, 8),                 \
         LE(backup.time_ms, 8), LE(backup.size, 8), LE(backup.after, 8))                            \
     OWN(REFILL, 67, refill, "Messages of a restored topic.",                                       \
-        (3, 1, 1, LEADER, HELD, NONE, LAX | IMPORTS), apply_refill, foresee_nothing, any_body,     \
+        (BACKUPS, 1, 1, LEADER, HELD, NONE, LAX | IMPORTS),                                        \
+        apply_refill, foresee_nothing, any_body,                                                   \
         PACKED, LE_RANGE(refill.offset, 8, 0, INT64_MAX),                                          \
         LE_RANGE(refill.queue_id, 4, 0, INT32_MAX),                                                \
         SIZED(refill.topic, 2, 0, TOPIC_NAME_DERIVED_MAX), REST(refill.messages, 0, ANY_SIZE))     \
     OWN(FORK, 68, fork, "The log goes on from an earlier state than clients saw.",                 \
-        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_fork, foresee_nothing, any_body,                 \
+        (FORKS, 1, 1, LEADER, PASSES, NONE, 0), apply_fork, foresee_nothing, any_body,             \
         PACKED, LE_RANGE(fork.time_ms, 8, 0, UINT64_C(1) << 48))                                   \
     OWN(JOIN, 69, join, "A consumer reads a queue by its offsets from after a fork.",              \
-        (4, 1, 1, CLIENT, HELD, NONE, 0), apply_join, foresee_nothing, any_body,                   \
+        (FORKS, 1, 1, CLIENT, HELD, NONE, 0), apply_join, foresee_nothing, any_body,               \
         PACKED, LE(join.key, 8), LE_RANGE(join.until_ms, 8, 0, INT64_MAX))                         \
     SHARED(PACK_BEGIN, 70, history, "Opens a pack.",                                               \
-        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_begin, foresee_nothing, any_body,           \
+        (HISTORY, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_begin, foresee_nothing, any_body,     \
         PACKED, HISTORY_FIELDS(HISTORY_UNUSED, NO_HORIZON))                                        \
     SHARED(PACK_PART, 71, history, "A part of a pack that the store keeps.",                       \
-        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_part, foresee_nothing, any_body,            \
+        (HISTORY, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_part, foresee_nothing, any_body,      \
         PACKED, HISTORY_FIELDS(LE(history.part_number, 8), NO_HORIZON))                            \
     SHARED(PACK, 72, history, "Records the open pack.",                                            \
-        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack, history_foresee, any_body,                 \
+        (HISTORY, 1, 1, LEADER, PASSES, NONE, 0), apply_pack, history_foresee, any_body,           \
         PACKED, HISTORY_FIELDS(LE(history.replaces_runs, 8), NO_HORIZON))                          \
     SHARED(DISCARD, 73, history, "Deletes the front of a topic's queues, by age or for a purge.",  \
-        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_discard, foresee_nothing, any_body,              \
+        (HISTORY, 1, 1, LEADER, PASSES, NONE, 0), apply_discard, foresee_nothing, any_body,        \
         PACKED, HISTORY_FIELDS(LE(history.topic_changed_index, 8), LE(history.horizon, 8)))        \
     SHARED(RUN_SWEEP, 74, history, "Forgets runs whose messages are all deleted.",                 \
-        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_run_sweep, history_foresee, any_body,            \
+        (HISTORY, 1, 1, LEADER, PASSES, NONE, 0), apply_run_sweep, history_foresee, any_body,      \
         PACKED, HISTORY_FIELDS(HISTORY_UNUSED, NO_HORIZON))                                        \
     SHARED(PACK_FORGET, 75, history, "Forgets a pack without runs.",                               \
-        (3, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_forget, foresee_nothing, any_body,          \
+        (HISTORY, 1, 1, LEADER, PASSES, NONE, 0), apply_pack_forget, foresee_nothing, any_body,    \
         PACKED, HISTORY_FIELDS(HISTORY_UNUSED, NO_HORIZON))                                        \
     OWN(REVOKE, 76, revoke,                                                                        \
         "Bans the copies of a recalled timer. Only outside a mirror does it remove one.",          \
-        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_revoke, revoke_foresee, any_body,                \
+        (CLUSTER_RECALLS, 1, 1, LEADER, PASSES, NONE, 0), apply_revoke, revoke_foresee, any_body,  \
         PACKED, LE(revoke.position, 8), LE_RANGE(revoke.due_ms, 8, 0, INT64_MAX),                  \
         LE(revoke.born_ms, 8), LE(revoke.born_host.address, 4), LE(revoke.born_host.port, 4),      \
         LE(revoke.lag_ms, 8), LE(revoke.by_key, 1), BYTES(revoke.print),                           \
         SIZED(revoke.topic, 1, 1, UINT8_MAX), REST(revoke.key, 1, KEY_SIZE_MAX))                   \
     OWN(RECEIPTS, 77, receipts, "The responses for some timers have gone out.",                    \
-        (4, 1, 1, CLIENT, PASSES, NONE, 0), apply_receipts, foresee_nothing, any_body,             \
+        (CLUSTER_RECALLS, 1, 1, CLIENT, PASSES, NONE, 0),                                          \
+        apply_receipts, foresee_nothing, any_body,                                                 \
         MAP, LIST(receipts.timers, receipts.count, INT(receipts.timers[0].position),               \
              RANGE(receipts.timers[0].due_ms, 0, INT64_MAX), INT(receipts.timers[0].slow)))        \
     SHARED(RULE, 80, review, "Changes the identity rule.",                                         \
-        (4, 1, 1, LEADER, PASSES, NONE, 0), apply_rule, foresee_nothing, any_body,                 \
+        (SAME_MESSAGE, 1, 1, LEADER, PASSES, NONE, 0), apply_rule, foresee_nothing, any_body,      \
         PACKED, LE(review.position, 8), REST(review.data, 0, IDENTITY_NAMES_MAX))                  \
     SHARED(IDENTIFY, 81, review, "An open transaction's variant under the present rule.",          \
-        (4, 1, 1, LEADER, PASSES, NONE, 0, ABOUT(TRANSACTION, review.position)),                   \
+        (SAME_MESSAGE, 1, 1, LEADER, PASSES, NONE, 0, ABOUT(TRANSACTION, review.position)),        \
         apply_identify, foresee_nothing, any_body,                                                 \
         PACKED, LE(review.position, 8), REST(review.data, VARIANT_SIZE, VARIANT_SIZE))             \
     SHARED(YIELD, 82, review, "A claim gives way to a commit that could not be compared.",         \
-        (4, 1, 1, LEADER, HELD, NONE, 0, ABOUT(TRANSACTION, review.position)),                     \
+        (SAME_MESSAGE, 1, 1, LEADER, HELD, NONE, 0, ABOUT(TRANSACTION, review.position)),          \
         apply_yield, foresee_nothing, any_body,                                                    \
         PACKED, LE(review.position, 8), REST(review.data, 0, 0))                                   \
     SHARED(LIST, 83, review, "Keeps the message of a contradiction.",                              \
-        (4, 1, 1, LEADER, PASSES, NONE, 0, ABOUT(TRANSACTION, review.position)),                   \
+        (CONTRADICTIONS, 1, 1, LEADER, PASSES, NONE, 0, ABOUT(TRANSACTION, review.position)),      \
         apply_contradiction, contradiction_foresee, any_body,                                      \
         PACKED, LE(review.position, 8), REST(review.data, 0, MESSAGE_SIZE_MAX))                    \
     SHARED(RESEND, 84, review, "Stores the message of a lost commit anew.",                        \
-        (4, 1, 1, LEADER, HELD, NONE, 0, ABOUT(TRANSACTION, review.position)),                     \
+        (CONTRADICTIONS, 1, 1, LEADER, HELD, NONE, 0, ABOUT(TRANSACTION, review.position)),        \
         apply_contradiction, contradiction_foresee, any_body,                                      \
         PACKED, LE(review.position, 8), REST(review.data, 0, MESSAGE_SIZE_MAX))                    \
     SHARED(DISMISS, 85, review, "An operator has dealt with a contradiction.",                     \
-        (4, 1, 1, LEADER, PASSES, NONE, 0, ABOUT(TRANSACTION, review.position)),                   \
+        (CONTRADICTIONS, 1, 1, LEADER, PASSES, NONE, 0, ABOUT(TRANSACTION, review.position)),      \
         apply_contradiction, contradiction_foresee, any_body,                                      \
         PACKED, LE(review.position, 8), REST(review.data, 0, 0))                                   \
     SHARED(STANDBY, 86, mirror, "Starts a standby, or makes the copy of a log its own.",           \
-        (4, 1, 1, LEADER, PASSES, NONE, IMPORTS), apply_mirror, foresee_nothing, mirror_valid,     \
+        (STANDBYS, 1, 1, LEADER, PASSES, NONE, IMPORTS),                                           \
+        apply_mirror, foresee_nothing, mirror_valid,                                               \
         PACKED, MIRROR_FIELDS(LE_AS("rate or switched_ms", mirror.rate, 8),                        \
                               LE(mirror.started_ms, 8)))                                           \
     SHARED(SERIAL, 87, serial, "Numbers the operation before it, which is then applied once.",     \
-        (4, 1, 1, CLIENT, PASSES, NONE, IDLE), apply_tick, foresee_nothing, serial_body_valid,     \
+        (SERIALS, 1, 1, CLIENT, PASSES, NONE, IDLE),                                               \
+        apply_tick, foresee_nothing, serial_body_valid,                                            \
         PACKED, LE(serial.sender, 8), LE(serial.sequence, 8), LE(serial.settled, 8),               \
         LE(serial.after, 8), LE(serial.age_ms, 4), LE(serial.probe, 1))                            \
     OWN(REFILL_LITE, 90, refill_lite, "Messages of a restored topic that has lite topics.",        \
-        (4, 1, 1, LEADER, HELD, NONE, IMPORTS), apply_refill_lite, refill_lite_foresee, any_body,  \
+        (LITE_REFILLS, 1, 1, LEADER, HELD, NONE, IMPORTS),                                         \
+        apply_refill_lite, refill_lite_foresee, any_body,                                          \
         PACKED, SIZED(refill_lite.topic, 2, 1, TOPIC_NAME_DERIVED_MAX),                            \
         REST(refill_lite.messages, 0, ANY_SIZE))                                                   \
     OWN(PROGRESS, 91, progress, "Consumer offsets that the leader has gathered.",                  \
-        (6, 1, 1, CLIENT, HELD, NONE, CONSUMES, ABOUT(GROUP, progress.group)),                     \
+        (GATHERED_OFFSETS, 1, 1, CLIENT, HELD, NONE, CONSUMES, ABOUT(GROUP, progress.group)),      \
         apply_progress, foresee_nothing, any_body,                                                 \
         MAP, TEXT(progress.group, GROUP_NAME_MAX), TEXT(progress.topic, TOPIC_NAME_DERIVED_MAX),   \
         LIST(progress.queues, progress.count, INT(progress.queues[0].id),                          \

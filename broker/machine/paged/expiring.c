@@ -120,7 +120,7 @@ void expiring_put(struct machine *machine, const struct expiring_key *key, struc
 {
     uint8_t value[8 + EXPIRING_VALUE_MAX];
     struct head *head = head_find(machine, key->table);
-    ASSERT(machine->feature_level >= FEATURE_LEVEL_4 && row.value.size <= EXPIRING_VALUE_MAX);
+    ASSERT(machine_has(machine, CAPABILITY_PAGED_WINDOWS) && row.value.size <= EXPIRING_VALUE_MAX);
     if (head == NULL) {
         head = head_new(machine, key->table, machine->meta.clock_ms + GENERATION_MIN_MS);
     }

@@ -120,7 +120,7 @@ enum status paged_walk_next(struct paged_walk *walk, struct slice *key, struct s
 static void change(struct machine *machine, struct paged_node *node, const struct slice *value)
 {
     struct paged *paged = machine->paged;
-    ASSERT(machine->feature_level >= FEATURE_LEVEL_3 && is_paged(node->by_key.key));
+    ASSERT(machine_has(machine, CAPABILITY_PAGED_ROWS) && is_paged(node->by_key.key));
     size_t counted = node->state == NODE_DIRTY ? paged_node_size(node) : 0;
     paged_node_set(paged, node, value);
     paged_node_tidy(node);

@@ -38,7 +38,7 @@ static struct slice page_key(const struct index_page *page, uint8_t key[PAGE_KEY
 void index_pages_freeze(struct machine *machine, struct kv_batch *batch)
 {
     struct index_pages *pages = &machine->pages;
-    if (machine->feature_level < FEATURE_LEVEL_3) {
+    if (!machine_has(machine, CAPABILITY_INDEX_PAGES)) {
         return;
     }
     pages->allowed = machine->dirty_size >= PAGED_CHECKPOINT_SIZE_MIN;

@@ -64,7 +64,8 @@ static bool find(const struct machine *machine, const struct topic *topic, struc
 bool key_window_rejects(const struct machine *machine, const struct topic *topic,
                         const struct message *message)
 {
-    if (!is_homes_stamp(message->queue_offset) || machine->feature_level < FEATURE_LEVEL_4) {
+    if (!is_homes_stamp(message->queue_offset) ||
+        !machine_has(machine, CAPABILITY_IDEMPOTENT_TOPICS)) {
         return false;
     }
     const struct idempotence now = idempotence_of(buf_slice(&topic->attributes));

@@ -117,7 +117,7 @@ void late_copies_note_retry(struct machine *machine, const struct message *messa
 {
     uint8_t name[sizeof position];
     uint8_t value[RETRIED_SIZE];
-    if (machine->feature_level >= FEATURE_LEVEL_4) {
+    if (machine_has(machine, CAPABILITY_CLUSTER_RECALLS)) {
         be64_put(name, position);
         le64_put(value, (uint64_t)message->born_time_ms);
         put(machine, key_of(machine, message->topic, ROW_RETRIED, name),

@@ -24,7 +24,7 @@ bool machine_run_is_dead(const struct machine *machine, const struct pack_run *r
 uint64_t machine_lite_horizon(const struct machine *machine, struct slice name)
 {
     uint64_t cut = machine->meta.cut_position;
-    if (name.size == 0 && machine->feature_level >= FEATURE_LEVEL_4) {
+    if (name.size == 0 && machine_has(machine, CAPABILITY_LMQ_RETENTION)) {
         return machine->history.lmq_horizon;
     }
     // Below feature level 4, an LMQ entry lasts while the log has its message, even if its topic

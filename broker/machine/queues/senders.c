@@ -225,7 +225,7 @@ void senders_begin(struct machine *machine)
 {
     const struct machine_counters *counters = &machine->meta.counters;
     bool has_stored = counters->messages + counters->halves + counters->delayed > 0;
-    if (machine->feature_level >= FEATURE_LEVEL_4 &&
+    if (machine_has(machine, CAPABILITY_SERIALS) &&
         (has_stored || mirror_standing(machine).has_mirrored)) {
         machine->senders.blind_ms = machine->meta.clock_ms;
     }

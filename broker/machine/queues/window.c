@@ -135,7 +135,7 @@ bool machine_key_names_message(const struct machine *machine, const struct messa
 
 bool machine_old_window_lasts(const struct machine *machine)
 {
-    return machine->feature_level >= FEATURE_LEVEL_4 &&
+    return machine_has(machine, CAPABILITY_PAGED_WINDOWS) &&
            machine->meta.unique_first < machine->meta.unique_next;
 }
 
@@ -208,14 +208,14 @@ struct arrival window_arrival(const struct machine *machine, const struct topic 
                               struct slice bytes, struct slice key)
 {
     if (is_homes_stamp((int64_t)be64_get(bytes.data + MESSAGE_AT_QUEUE_OFFSET)) &&
-        machine->feature_level >= FEATURE_LEVEL_4) {
+        machine_has(machine, CAPABILITY_IDEMPOTENT_TOPICS)) {
         return key_window_arrival(topic, bytes);
     }
     if (topic->unique_window_s == 0) {
         return (struct arrival){.topic = topic, .author = AUTHOR_APPLICATION};
     }
     struct arrival arrival = {.topic = topic, .author = AUTHOR_APPLICATION, .key = key};
-    if (arrival.key.size > 0 && machine->feature_level >= FEATURE_LEVEL_4) {
+    if (arrival.key.size > 0 && machine_has(machine, CAPABILITY_SAME_MESSAGE)) {
         struct message message;
         size_t size;
         enum status status = message_decode(bytes, &message, &size);
@@ -272,7 +272,7 @@ void window_add(struct machine *machine, const struct arrival *arrival, uint64_t
     if (arrival->key.size == 0 || until_ms <= now_ms) {
         return;
     }
-    if (machine->feature_level < FEATURE_LEVEL_4) {
+    if (!machine_has(machine, CAPABILITY_PAGED_WINDOWS)) {
         unique_add(machine, topic, arrival->key, result);
         return;
     }

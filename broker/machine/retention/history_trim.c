@@ -32,7 +32,7 @@ static void gap_add(struct machine *machine, const struct queue *queue, int64_t 
 static void raise_horizon(struct machine *machine, struct topic *topic, uint64_t position)
 {
     bool kept = false;
-    for (uint32_t i = 0; machine->feature_level >= FEATURE_LEVEL_4 && !kept &&
+    for (uint32_t i = 0; machine_has(machine, CAPABILITY_LMQ_RETENTION) && !kept &&
                          position > topic_horizon(topic) && i < topic->queue_count;
          i++) {
         kept = queue_packed_end(&topic->queues[i]) > topic->queues[i].offset_first;
@@ -71,7 +71,7 @@ uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, u
 
 static enum status usage_get(const struct machine *machine, uint64_t number, struct slice *row)
 {
-    if (machine->feature_level < FEATURE_LEVEL_3) {
+    if (!machine_has(machine, CAPABILITY_HISTORY)) {
         return STATUS_NOT_FOUND;
     }
     struct key key = key_segment_usage(number);

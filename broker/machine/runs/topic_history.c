@@ -24,7 +24,7 @@ static struct topic_history *topic_history_of(struct topic *topic)
 struct topic_history *topic_history_change(struct machine *machine, struct topic *topic)
 {
     struct topic_history *history = topic_history_of(topic);
-    ASSERT(machine->feature_level >= FEATURE_LEVEL_3);
+    ASSERT(machine_has(machine, CAPABILITY_HISTORY));
     if (!list_linked(&history->dirty)) {
         list_append(&machine->history.dirty, &history->dirty);
         machine->dirty_size += TOPIC_ROW_SIZE;
@@ -118,12 +118,12 @@ void lmq_horizon_renew(struct machine *machine)
 
 void topic_horizon_raise(struct machine *machine, struct topic *topic, uint64_t position)
 {
-    if (machine->feature_level < FEATURE_LEVEL_3 || position <= topic_horizon(topic)) {
+    if (!machine_has(machine, CAPABILITY_HISTORY) || position <= topic_horizon(topic)) {
         return;
     }
     struct topic_history *history = topic_history_change(machine, topic);
     history->horizon = position;
-    if (history->feeds_lmq && machine->feature_level >= FEATURE_LEVEL_4) {
+    if (history->feeds_lmq && machine_has(machine, CAPABILITY_LMQ_RETENTION)) {
         lmq_horizon_renew(machine);
     } else if (history->feeds_lmq && position > machine->history.lmq_horizon) {
         machine->history.lmq_horizon = position;
@@ -135,7 +135,7 @@ void topic_horizon_raise(struct machine *machine, struct topic *topic, uint64_t 
 
 void topic_usage_grow(struct machine *machine, struct topic *topic, uint64_t size)
 {
-    if (machine->feature_level < FEATURE_LEVEL_3 || size == 0) {
+    if (!machine_has(machine, CAPABILITY_HISTORY) || size == 0) {
         return;
     }
     struct topic_history *history = topic_history_change(machine, topic);

@@ -11,7 +11,7 @@ static uint64_t group_import_end(const struct machine *machine)
 
 struct last_import topic_last_import(const struct machine *machine, const struct topic *topic)
 {
-    if (machine->feature_level < FEATURE_LEVEL_5) {
+    if (!machine_has(machine, CAPABILITY_IMPORTS_BY_TOPIC)) {
         return (struct last_import){group_import_end(machine), UINT64_MAX};
     }
     const struct topic_history *history = topic->history;
@@ -33,7 +33,7 @@ uint64_t topic_logged_ms(const struct machine *machine, const struct topic *topi
 
 void topic_note_import(struct machine *machine, struct topic *topic, uint64_t end)
 {
-    if (machine->feature_level >= FEATURE_LEVEL_5) {
+    if (machine_has(machine, CAPABILITY_IMPORTS_BY_TOPIC)) {
         struct topic_history *history = topic_history_change(machine, topic);
         history->import_end = end;
         history->import_ms = machine->meta.clock_ms;

@@ -48,7 +48,7 @@ static enum status pin_decode(const struct machine *machine, struct slice value,
 uint64_t body_refer(struct machine *machine, const struct hidden_message *message, uint64_t from)
 {
     uint64_t body = machine_body_position(machine, message->position);
-    if (machine->feature_level < FEATURE_LEVEL_3) {
+    if (!machine_has(machine, CAPABILITY_VISIBLE_RELOCATION)) {
         segment_refer(machine, body, from);
         return body;
     }
@@ -160,7 +160,7 @@ void copy_add(struct machine *machine, uint64_t position, uint64_t body)
 
 bool machine_body_is_paged(const struct machine *machine, uint64_t position)
 {
-    return machine->feature_level >= FEATURE_LEVEL_3 &&
+    return machine_has(machine, CAPABILITY_VISIBLE_RELOCATION) &&
            machine_body_position(machine, position) < machine->meta.log_first;
 }
 

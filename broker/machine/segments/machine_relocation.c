@@ -193,7 +193,7 @@ void apply_relocate(struct machine *machine, const struct operation *operation,
     // An expired half message can be relocated without a pin, because it outlives a trim of the log
     // that removes its pin.
     const struct transaction *expired =
-        machine->feature_level >= FEATURE_LEVEL_3 && relocate->pin.from == 0
+        machine_has(machine, CAPABILITY_VISIBLE_RELOCATION) && relocate->pin.from == 0
             ? expired_find(machine, relocate->position)
             : NULL;
     if (expired != NULL) {

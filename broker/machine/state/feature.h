@@ -3,12 +3,14 @@
 #ifndef BROKER_MACHINE_STATE_FEATURE_H
 #define BROKER_MACHINE_STATE_FEATURE_H
 
-#include "common/base/cluster/feature_level.h"
+#include "common/base/cluster/capability.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct machine;
 
 uint32_t machine_feature_level(const struct machine *machine);
+bool machine_has(const struct machine *machine, enum capability capability);
 
 #endif

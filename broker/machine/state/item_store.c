@@ -74,7 +74,7 @@ void item_store(struct machine *machine, struct slice key, uint64_t stamp, bool 
 {
     struct item_table *table = &machine->items;
     enum item_class class = item_class_of(key);
-    bool minor = item_needs_level_4(key);
+    bool minor = item_needs_lives(key);
     struct item *stored =
         replace(machine, key, stamp, present, item_is_maintained(key) ? (struct slice){0} : value);
     // Drop a tombstone if there are too many. Items of feature level 4 displace only each other, so
@@ -82,7 +82,7 @@ void item_store(struct machine *machine, struct slice key, uint64_t stamp, bool 
     for (size_t spared = 0; table->orders[class].tombstones > ITEM_TOMBSTONES_MAX; spared++) {
         struct item *oldest =
             spared == SPARED_MAX ? stored : item_table_oldest_tombstone(table, class);
-        if (!minor || item_needs_level_4(oldest->node.key)) {
+        if (!minor || item_needs_lives(oldest->node.key)) {
             item_drop(machine, oldest);
             return;
         }

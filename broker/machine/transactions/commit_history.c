@@ -143,7 +143,7 @@ void commit_history_begin(struct machine *machine)
     struct commit_history *history = &machine->commit_history;
     ASSERT(history->next == 0);
     history->floor_ms = outcomes_floor_ms(machine);
-    history->unindexed_ms = machine->feature_level < FEATURE_LEVEL_2 ? history->floor_ms : 0;
+    history->unindexed_ms = !machine_has(machine, CAPABILITY_CLAIMS) ? history->floor_ms : 0;
     history->head_dirty = history->floor_ms > 0;
     LIST_FOREACH(at, &machine->outcomes)
     {
@@ -175,12 +175,11 @@ bool machine_twin_predates(const struct machine *machine, struct topic_birth bir
 
 struct commit_horizon machine_commit_horizon(const struct machine *machine)
 {
-    uint64_t memory_ms = machine->feature_level >= FEATURE_LEVEL_3
+    uint64_t memory_ms = machine_has(machine, CAPABILITY_COMMIT_HISTORY)
                              ? machine->commit_history.floor_ms
                              : outcomes_floor_ms(machine);
-    uint64_t index_ms = machine->feature_level >= FEATURE_LEVEL_2
-                            ? machine->commit_history.unindexed_ms
-                            : memory_ms;
+    uint64_t index_ms =
+        machine_has(machine, CAPABILITY_CLAIMS) ? machine->commit_history.unindexed_ms : memory_ms;
     if (machine->meta.cut_position > 0) {
         const struct segment *oldest = segment_at(machine, machine->meta.cut_position);
         ASSERT(oldest != NULL);

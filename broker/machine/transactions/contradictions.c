@@ -92,7 +92,7 @@ void contradiction_note(struct machine *machine, struct transaction *transaction
     struct outcome_record record = record_of(machine, transaction, STAGE_NOTED);
     record.objector = end->from_check ? BY_CHECK : BY_SENDER;
     ASSERT(is_committed(transaction) == (end->decision == DECISION_ROLLBACK));
-    if (machine->feature_level >= FEATURE_LEVEL_4 && !was_overtaken(machine, &record, end) &&
+    if (machine_has(machine, CAPABILITY_CONTRADICTIONS) && !was_overtaken(machine, &record, end) &&
         take_first_dispute(machine, transaction)) {
         record_put(machine, &record);
     }
@@ -110,7 +110,7 @@ enum status machine_outcome_find(const struct machine *machine, uint64_t positio
     const struct transaction *known = machine_transaction_find(machine, position);
     enum status status = machine_record_find(machine, position, record);
     if (status == STATUS_NOT_FOUND && known != NULL && transaction_was_denied(known) &&
-        machine->feature_level >= FEATURE_LEVEL_4) {
+        machine_has(machine, CAPABILITY_CONTRADICTIONS)) {
         *record = record_of(machine, known, STAGE_UNCONFIRMED);
         return STATUS_OK;
     }
@@ -119,7 +119,7 @@ enum status machine_outcome_find(const struct machine *machine, uint64_t positio
 
 static bool confirms_denials(const struct machine *machine, const struct operation_end *end)
 {
-    return machine->feature_level >= FEATURE_LEVEL_6 && !end->from_check &&
+    return machine_has(machine, CAPABILITY_DENIAL_RESENDS) && !end->from_check &&
            end->decision == DECISION_ROLLBACK;
 }
 
@@ -203,7 +203,7 @@ void end_forgotten(struct machine *machine, const struct operation_end *end,
  * within seconds, and the sender's own decision can come much later. */
 void outcome_leaves(struct machine *machine, const struct transaction *transaction)
 {
-    if (machine->feature_level >= FEATURE_LEVEL_4 && decider_of(transaction) != BY_SENDER) {
+    if (machine_has(machine, CAPABILITY_CONTRADICTIONS) && decider_of(transaction) != BY_SENDER) {
         const struct outcome_record record = record_of(machine, transaction, STAGE_UNCONFIRMED);
         record_put(machine, &record);
     }
@@ -293,7 +293,7 @@ static bool may_review(const struct machine *machine, enum operation_type type,
                        const struct outcome_record *record)
 {
     return record->stage != STAGE_UNCONFIRMED ||
-           (type == OPERATION_RESEND && machine->feature_level >= FEATURE_LEVEL_6 &&
+           (type == OPERATION_RESEND && machine_has(machine, CAPABILITY_DENIAL_RESENDS) &&
             record_is_denial(record));
 }
 

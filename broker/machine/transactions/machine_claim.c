@@ -23,7 +23,7 @@ void end_as_duplicate(struct machine *machine, struct transaction *transaction)
 bool claim_open(struct machine *machine, struct transaction *transaction,
                 struct operation_result *result)
 {
-    if (machine->feature_level < FEATURE_LEVEL_2 || !transaction_is_open(transaction) ||
+    if (!machine_has(machine, CAPABILITY_CLAIMS) || !transaction_is_open(transaction) ||
         !transaction->has_identity || transaction->topic == NULL) {
         return false;
     }
@@ -51,7 +51,7 @@ bool claim_open(struct machine *machine, struct transaction *transaction,
  * sender's own commit must then open a claim. */
 static bool is_contested(const struct machine *machine, const struct transaction *transaction)
 {
-    if (machine->feature_level < FEATURE_LEVEL_4) {
+    if (!machine_has(machine, CAPABILITY_CONTESTED_COMMITS)) {
         return false;
     }
     return transaction->notes.contested || has_stale_rival(machine, transaction, true);
@@ -64,7 +64,7 @@ bool claim_take_end(struct machine *machine, struct transaction *transaction,
         return (end->from_check || is_contested(machine, transaction)) &&
                claim_open(machine, transaction, result);
     }
-    if (machine->feature_level < FEATURE_LEVEL_3 || transaction->claim != CLAIM_OPEN) {
+    if (!machine_has(machine, CAPABILITY_HALTED_CLAIMS) || transaction->claim != CLAIM_OPEN) {
         return false;
     }
     // Reject the rollback. Copies in other groups may have given way to this claim, so only an
@@ -80,7 +80,7 @@ void commit_remember(struct machine *machine, const uint8_t *identity,
                      const struct index_entry *entry)
 {
     uint8_t key[TRANSACTION_IDENTITY_SIZE];
-    if (machine->feature_level >= FEATURE_LEVEL_3) {
+    if (machine_has(machine, CAPABILITY_COMMIT_HISTORY)) {
         commit_history_add(machine, identity, variant, machine->meta.clock_ms);
     }
     key_add(machine, message_key_hash(topic_hash, slice_of(identity, sizeof key)), entry);
@@ -88,7 +88,7 @@ void commit_remember(struct machine *machine, const uint8_t *identity,
         variant_key(identity, variant, key);
         key_add(machine, message_key_hash(topic_hash, slice_of(key, sizeof key)), entry);
     }
-    if (machine->feature_level >= FEATURE_LEVEL_4 && variant->rule != machine->rule.id) {
+    if (machine_has(machine, CAPABILITY_SAME_MESSAGE) && variant->rule != machine->rule.id) {
         note_stale_commit(machine);
     }
 }
@@ -96,7 +96,7 @@ void commit_remember(struct machine *machine, const uint8_t *identity,
 void claim_note_commit(struct machine *machine, struct transaction *transaction, uint64_t position)
 {
     ASSERT(transaction->state == TRANSACTION_COMMITTED && transaction->claim == CLAIM_NONE);
-    if (machine->feature_level < FEATURE_LEVEL_2 || !transaction->has_identity) {
+    if (!machine_has(machine, CAPABILITY_CLAIMS) || !transaction->has_identity) {
         return;
     }
     const struct index_entry entry = {
@@ -158,7 +158,7 @@ void apply_claim(struct machine *machine, const struct operation *operation,
     const struct operation_claim *claim = &operation->claim;
     result->status = twins_give_way(machine, claim);
     if (result->status != STATUS_EXISTS && claim->variant.rule != RULE_NONE &&
-        machine->feature_level >= FEATURE_LEVEL_4) {
+        machine_has(machine, CAPABILITY_CONTESTED_COMMITS)) {
         grant_add(machine, claim->identity, &claim->variant);
         contradiction_note_claim(machine, claim);
     }

@@ -159,7 +159,7 @@ void record_put(struct machine *machine, const struct outcome_record *record)
 {
     const struct key key = key_of(record->stage, record->position);
     struct buf value = {0};
-    ASSERT(machine->feature_level >= FEATURE_LEVEL_4);
+    ASSERT(machine_has(machine, CAPABILITY_CONTRADICTIONS));
     encode(record, &value);
     paged_put(machine, key_slice(&key), buf_slice(&value));
     buf_close(&value);

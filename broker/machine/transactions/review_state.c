@@ -48,7 +48,7 @@ static struct buf row_of(const struct machine *machine)
 {
     const struct review_state *state = &machine->review;
     struct buf row = {0};
-    if (machine->feature_level >= FEATURE_LEVEL_4) {
+    if (machine_has(machine, CAPABILITY_CONTRADICTIONS)) {
         buf_put_le64(&row, state->stale_ms);
         buf_put_le64(&row, state->grant_next);
         buf_put_le64(&row, state->retained_end);

@@ -8,8 +8,8 @@
 
 struct variant half_variant(const struct machine *machine, const struct message *message)
 {
-    return machine->feature_level < FEATURE_LEVEL_4 ? (struct variant){0}
-                                                    : variant_of(&machine->rule, message);
+    return !machine_has(machine, CAPABILITY_SAME_MESSAGE) ? (struct variant){0}
+                                                          : variant_of(&machine->rule, message);
 }
 
 void half_name(struct machine *machine, struct transaction *transaction,
@@ -19,7 +19,7 @@ void half_name(struct machine *machine, struct transaction *transaction,
     transaction->has_identity = true;
     transaction->variant = *variant;
     memcpy(transaction->identity, identity, sizeof transaction->identity);
-    if (machine->feature_level >= FEATURE_LEVEL_4) {
+    if (machine_has(machine, CAPABILITY_CONTESTED_COMMITS)) {
         bool late = message->born_time_ms >= BORN_MIN_MS &&
                     (uint64_t)message->born_time_ms < transaction->stored_ms;
         transaction->notes.sent_ms =
@@ -57,7 +57,7 @@ uint64_t machine_stale_commit_ms(const struct machine *machine)
 
 bool machine_variant_is_stale(const struct machine *machine, const struct transaction *transaction)
 {
-    return machine->feature_level >= FEATURE_LEVEL_4 && transaction->has_identity &&
+    return machine_has(machine, CAPABILITY_SAME_MESSAGE) && transaction->has_identity &&
            transaction_is_open(transaction) && transaction->variant.rule != machine->rule.id;
 }
 

@@ -3,6 +3,7 @@
 #ifndef COMMON_BASE_CLUSTER_FEATURE_LEVEL_H
 #define COMMON_BASE_CLUSTER_FEATURE_LEVEL_H
 
+/* Newer code does not use the numbered names: it asks for a capability (capability.h). */
 enum {
     FEATURE_LEVEL_1 = 1, /* The first release, which advertises no level. */
     FEATURE_LEVEL_2 = 2,

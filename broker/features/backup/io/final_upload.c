@@ -96,7 +96,7 @@ struct final_upload *final_upload_plan(const struct uploader *uploader)
     upload->known = *machine_backup(host->machine);
     upload->place = (struct backup_place){upload->known.lineage, host->group->name};
     upload->seed = replica_host_seed(host->replica);
-    upload->states = machine_feature_level(host->machine) >= FEATURE_LEVEL_4;
+    upload->states = machine_has(host->machine, CAPABILITY_BACKUP_STATEMENTS);
     upload->latest = uploader->statements.latest;
     (void)statement_of_now(uploader, &upload->latest);
     upload->applied = machine_applied_index(host->machine);

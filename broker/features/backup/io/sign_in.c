@@ -222,7 +222,7 @@ bool sign_in_tick(struct uploader *uploader)
     const struct broker *broker = &uploader->host->broker;
     uint64_t cluster_id =
         broker->topology == NULL ? sign_in->cluster_id : cluster_of(uploader->host);
-    bool states = machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
+    bool states = machine_has(broker->machine, CAPABILITY_BACKUP_STATEMENTS);
     // A signature in the archive is never overwritten, so the leader takes over the backup again,
     // with a new writer id, when the signature's content has to change.
     bool current = sign_in->writer_id != 0 && sign_in->term == broker->state.term &&

@@ -81,7 +81,7 @@ void statements_tick(struct uploader *uploader, bool active)
     struct task *task = &statements->task;
     const struct machine *machine = uploader->host->machine;
     const struct machine_backup *backup = machine_backup(machine);
-    bool states = machine_feature_level(machine) >= FEATURE_LEVEL_4 && backup->lineage != 0;
+    bool states = machine_has(machine, CAPABILITY_BACKUP_STATEMENTS) && backup->lineage != 0;
     if (states && statement_of_now(uploader, &statements->latest)) {
         advance(statements, backup->index);
     }

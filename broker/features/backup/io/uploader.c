@@ -49,8 +49,7 @@ void uploader_tick(struct uploader *uploader)
     task_tick(&uploader->sign_in.task);
     task_tick(&uploader->log.task);
     task_tick(&uploader->upkeep);
-    bool active = broker_leads(broker) &&
-                  machine_feature_level(broker->machine) >= FEATURE_LEVEL_3 &&
+    bool active = broker_leads(broker) && machine_has(broker->machine, CAPABILITY_BACKUPS) &&
                   sign_in_tick(uploader);
     log_upload_tick(uploader, active);
     statements_tick(uploader, active);

@@ -1,6 +1,7 @@
 #include "broker/features/backup/tools/running_cluster.h"
 
 #include "common/base/clock.h"
+#include "common/base/cluster/capability.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
@@ -91,7 +92,8 @@ static void poll_group(struct backup_source *source, struct running_group *group
         read_id(archive, "clusterId", &group->cluster_id);
         note_statement(group, status, asked_ms);
     }
-    bool uploads = archive != NULL && json_member_number(status, "featureLevel") >= 3;
+    bool uploads = archive != NULL &&
+                   LEVEL_HAS(json_member_number(status, "featureLevel"), CAPABILITY_BACKUPS);
     bool done = group->asked.time_ms != 0 && group->asked.index <= archived &&
                 json_member_number(archive, "checkpointIndex") != 0 &&
                 (uint64_t)json_member_number(archive, "checkpointIndex") <= archived;

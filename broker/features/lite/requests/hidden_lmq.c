@@ -10,7 +10,7 @@ enum status new_topic_check_lmq(const struct machine *machine, struct slice topi
 {
     struct lite_place place;
     struct lite_queue queue;
-    if (machine_feature_level(machine) < FEATURE_LEVEL_3 ||
+    if (!machine_has(machine, CAPABILITY_LITE_QUEUES) ||
         !lmq_topic_parse(topic, &place.topic, &place.name)) {
         return STATUS_OK;
     }

@@ -26,7 +26,7 @@ enum status lite_propose(struct broker *broker, enum operation_type type,
                          const struct operation_lite *lite, const struct waiter *waiter)
 {
     struct buf *entry;
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_LITE_QUEUES)) {
         return STATUS_NOT_SUPPORTED;
     }
     if (!operation_body_valid(type, lite)) {
@@ -147,7 +147,7 @@ static void wake_pulls(struct lite_service *service, struct slice topic, struct 
 
 static void note_gone(struct broker *broker, struct lite_place place)
 {
-    if (machine_feature_level(broker->machine) >= FEATURE_LEVEL_4) {
+    if (machine_has(broker->machine, CAPABILITY_FORKS)) {
         positions_on_queue_gone(broker, place.topic, place.name);
     }
 }

@@ -95,7 +95,7 @@ bool lmq_is_meant(const struct broker *broker, const struct command *command)
     // An ordinary topic may also have a name with the LMQ prefix, and it takes precedence.
     return (is_from_a_consumer(command) || is_from_a_tool(command)) &&
            command_find(command, "topic", &topic) && slice_starts_with(topic, LMQ_PREFIX) &&
-           machine_feature_level(broker->machine) >= FEATURE_LEVEL_3 &&
+           machine_has(broker->machine, CAPABILITY_LITE_QUEUES) &&
            machine_topic_find(broker->machine, topic) == NULL;
 }
 
@@ -111,7 +111,7 @@ enum status lmq_read_group(struct request *request, const char *field, struct sl
 static enum status propose_commit(struct broker *broker, struct operation_lite commit,
                                   const struct waiter *waiter)
 {
-    bool resets = machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
+    bool resets = machine_has(broker->machine, CAPABILITY_LMQ_ADMINISTRATION);
     commit.action = resets ? LITE_SEEK_COMMIT : LITE_SEEK_SET;
     return lite_propose(broker, OPERATION_LITE_SEEK, &commit, waiter);
 }
@@ -182,7 +182,7 @@ static bool is_trimmed(const struct machine *machine, const struct message *mess
 static bool is_deleted(const struct machine *machine, const struct message *message, bool unfed)
 {
     const struct topic *topic = machine_topic_find(machine, message->topic);
-    return machine_feature_level(machine) >= FEATURE_LEVEL_4 &&
+    return machine_has(machine, CAPABILITY_LMQ_RETENTION) &&
            (topic == NULL || (uint64_t)message->physical_offset < topic_horizon(topic) ||
             (unfed && !topic_fed_lmqs(topic)) || is_trimmed(machine, message));
 }

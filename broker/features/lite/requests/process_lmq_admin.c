@@ -259,7 +259,7 @@ enum status process_lmq_admin(struct broker *broker, struct request *request, st
     if (code == REQUEST_GET_CONSUME_STATS) {
         return tell_lag(broker, request, &subject);
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+    if (!machine_has(broker->machine, CAPABILITY_LMQ_ADMINISTRATION)) {
         return request_fail(
             request, STATUS_NOT_SUPPORTED,
             "resetting or deleting an LMQ needs feature level 4; upgrade all nodes");

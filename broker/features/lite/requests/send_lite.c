@@ -64,7 +64,7 @@ static enum status check_lmqs(struct broker *broker, struct request *request, st
                                 "slashes or control characters",
                                 PROPERTY_MULTI_DISPATCH, LMQS_PER_MESSAGE_MAX, LMQ_PREFIX);
         }
-        if (!lmq_name_plain(name) && machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+        if (!lmq_name_plain(name) && !machine_has(broker->machine, CAPABILITY_LMQ_NAMES)) {
             return request_fail(
                 request, STATUS_MESSAGE_ILLEGAL,
                 "an LMQ with such characters needs feature level 4; upgrade all nodes");
@@ -105,7 +105,7 @@ enum status send_lite_read(struct broker *broker, struct request *request,
         topic_is_dead_letter(header->topic)) {
         return STATUS_OK;
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_LITE_QUEUES)) {
         return request_fail(request, STATUS_MESSAGE_ILLEGAL,
                             "lite topics and LMQs need feature level 3; upgrade all nodes");
     }
@@ -127,7 +127,7 @@ enum status send_lite_read(struct broker *broker, struct request *request,
         lite->topic = header->topic;
         return check_lite_topic(broker, request, lite);
     }
-    if (delayed && machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+    if (delayed && !machine_has(broker->machine, CAPABILITY_LMQ_DELAYS)) {
         return request_fail(
             request, STATUS_MESSAGE_ILLEGAL,
             "a delayed message for an LMQ needs feature level 4; upgrade all nodes");

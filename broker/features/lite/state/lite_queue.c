@@ -252,7 +252,7 @@ static bool is_meant(const struct machine *machine, const struct operation_lite 
     if (sweep->action != LITE_SWEEP_MIRROR) {
         return sweep->action != LITE_SWEEP_DELETE || queue->born_position == sweep->version;
     }
-    return machine->feature_level >= FEATURE_LEVEL_5 &&
+    return machine_has(machine, CAPABILITY_LITE_TRIMS) &&
            mirror_phase_is_passive(mirror_standing(machine).phase) &&
            (sweep->version == 0 || queue->last_ms == sweep->version);
 }
@@ -282,11 +282,11 @@ static enum status queue_sweep(struct machine *machine, const struct operation_l
                                                     : (struct doomed){0};
     bool trimmed = trim(machine, place, &queue, doomed);
     bool may_go = (mirrors && sweep->drops_queue == 1) || expired || deletes ||
-                  machine->feature_level < FEATURE_LEVEL_4;
+                  !machine_has(machine, CAPABILITY_KEPT_LITE_OFFSETS);
     if (queue.first < queue.next || !may_go || !delete_cursors(machine, place)) {
         // Below feature level 4, an empty queue stays in the position index until it is deleted.
         if (queue.first == queue.next && queue.first_position != 0 &&
-            machine->feature_level >= FEATURE_LEVEL_4) {
+            machine_has(machine, CAPABILITY_KEPT_LITE_OFFSETS)) {
             file_by_position(machine, place, &queue, NULL);
             lite_space_count_emptied(machine, place.topic, 1);
         }

@@ -37,9 +37,9 @@ void lmq_remains(const struct machine *machine, struct remains_scan *scan,
         }
     }
     if (without_feed > 0 &&
-        (topic == NULL
-             ? machine->feature_level < FEATURE_LEVEL_4 || topics_lmq_horizon(machine) != UINT64_MAX
-             : remains_lacks(scan, topic, topic) && topic_fed_lmqs(topic))) {
+        (topic == NULL ? !machine_has(machine, CAPABILITY_LMQ_RETENTION) ||
+                             topics_lmq_horizon(machine) != UINT64_MAX
+                       : remains_lacks(scan, topic, topic) && topic_fed_lmqs(topic))) {
         scan->found.unconsumed += without_feed;
     }
 }

@@ -300,7 +300,7 @@ static enum status step_over_deleted(const struct machine *machine, struct lite_
 enum status lite_queue_search(const struct machine *machine, struct lite_place place,
                               const struct lite_queue *queue, uint64_t time_ms, int64_t *offset)
 {
-    bool mixed = place.topic.size == 0 && machine->feature_level >= FEATURE_LEVEL_4;
+    bool mixed = place.topic.size == 0 && machine_has(machine, CAPABILITY_LMQ_RETENTION);
     uint64_t cut = mixed ? 0 : machine_lite_horizon(machine, place.topic);
     int64_t low = queue->first;
     int64_t high = time_ms == 0 && queue->first_position >= cut ? low : queue->next;
@@ -361,7 +361,7 @@ static enum status deletion_get(const struct machine *machine, struct slice grou
 
 bool lite_has_cursors(const struct machine *machine)
 {
-    return machine->feature_level >= FEATURE_LEVEL_4 && machine->lite->spaces.count > 0;
+    return machine_has(machine, CAPABILITY_LITE_OFFSET_DELETION) && machine->lite->spaces.count > 0;
 }
 
 void lite_delete_cursors(struct machine *machine, struct slice group)
@@ -438,8 +438,9 @@ void lite_cursor_write(struct machine *machine, struct lite_place place, struct 
     if (status != STATUS_OK) {
         machine_give_up(machine, status);
     }
-    le64_put(value, machine->feature_level >= FEATURE_LEVEL_4 ? OWNER_BY_DELETION + deletion
-                                                              : group_id_of(machine, group));
+    le64_put(value, machine_has(machine, CAPABILITY_LITE_OFFSET_DELETION)
+                        ? OWNER_BY_DELETION + deletion
+                        : group_id_of(machine, group));
     le64_put(value + 8, (uint64_t)cursor->offset);
     le64_put(value + 16, cursor->attempt);
     le64_put(value + 24, cursor->version);

@@ -90,7 +90,7 @@ uint64_t lite_horizon(const struct machine *machine, struct slice topic, uint64_
 uint64_t lmq_feed_for(struct machine *machine, struct topic *topic)
 {
     ASSERT(topic != NULL);
-    if (machine->feature_level >= FEATURE_LEVEL_4) {
+    if (machine_has(machine, CAPABILITY_LMQ_RETENTION)) {
         return topic->id;
     }
     topic_history_change(machine, topic)->feeds_lmq = true;
@@ -125,7 +125,7 @@ void lmq_delayed_add(struct machine *machine, const struct topic *topic,
                      const struct message *message, uint64_t position)
 {
     struct operation_lite lite = {0};
-    if (machine->feature_level < FEATURE_LEVEL_4 || topic_is_retry(message->topic) ||
+    if (!machine_has(machine, CAPABILITY_LMQ_DELAYS) || topic_is_retry(message->topic) ||
         topic_is_dead_letter(message->topic) ||
         !properties_find(message->properties, PROPERTY_MULTI_DISPATCH, &lite.names) ||
         !operation_body_valid(OPERATION_LITE_MESSAGE, &lite)) {

@@ -34,7 +34,7 @@ enum {
 
 static enum status begin(struct broker *broker, size_t size, struct buf **entry)
 {
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_MIRRORS)) {
         return STATUS_MIRROR_PHASE;
     }
     enum status status = broker_accepts_writes(broker);
@@ -320,7 +320,7 @@ enum status process_mirror_carry(struct broker *broker, struct request *request)
     if (status != STATUS_OK) {
         return status;
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_MIRRORS)) {
         return STATUS_MIRROR_PHASE;
     }
     SCOPED(buf_close) struct buf records = {0};

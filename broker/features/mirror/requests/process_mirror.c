@@ -58,7 +58,7 @@ static enum status propose_as(struct broker *broker, struct request *request,
                               enum operation_type type, const struct operation_mirror *operation)
 {
     struct buf *entry;
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_MIRRORS)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "mirroring needs feature level 3; upgrade all nodes of %s",
                             broker->group->name.text);
@@ -178,7 +178,7 @@ static uint8_t action_named(const struct command *command)
  * source's log brings its own super users. */
 static enum status check_standby(const struct broker *broker, struct request *request)
 {
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+    if (!machine_has(broker->machine, CAPABILITY_STANDBYS)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "a standby needs feature level 4; upgrade all nodes of %s",
                             broker->group->name.text);

@@ -219,7 +219,7 @@ static enum status fill(struct broker *broker, struct request *request, struct p
 
 enum status process_mirror_pending(struct broker *broker, struct request *request)
 {
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_MIRRORS)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "a mirror's source needs feature level 3; upgrade all nodes of %s",
                             broker->group->name.text);

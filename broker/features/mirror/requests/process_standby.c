@@ -35,7 +35,7 @@ enum status process_log_read(struct broker *broker, struct request *request)
     if (!broker_leads(broker) || !broker->ports->quorum_fresh(broker->ports->context)) {
         return STATUS_NOT_LEADER;
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4) {
+    if (!machine_has(broker->machine, CAPABILITY_STANDBYS)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "a standby's source needs feature level 4; upgrade all nodes of %s",
                             broker->group->name.text);

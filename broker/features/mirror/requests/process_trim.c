@@ -100,7 +100,7 @@ static enum status trim_lite(struct broker *broker, struct request *request, str
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "a lite queue needs its LMQ name, offset and before");
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_5) {
+    if (!machine_has(broker->machine, CAPABILITY_LITE_TRIMS)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "trimming a lite queue needs feature level 5; upgrade all nodes");
     }

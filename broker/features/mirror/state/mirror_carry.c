@@ -212,7 +212,7 @@ static enum status carry_delay(struct machine *machine, const struct mirror_reco
     delayed_add(machine, cargo->queue->topic, cargo->queue->id, hidden, carried.due_ms);
     lmq_delayed_add(machine, cargo->queue->topic, &cargo->message, hidden->position);
     carried_write(machine, record->key, &carried);
-    if (hidden->recallable && machine->feature_level >= FEATURE_LEVEL_4) {
+    if (hidden->recallable && machine_has(machine, CAPABILITY_CLUSTER_RECALLS)) {
         remember_timer(machine, record, cargo, carried.due_ms);
     }
     if (!hidden->recallable) {

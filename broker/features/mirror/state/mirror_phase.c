@@ -307,7 +307,7 @@ static bool changes_fence(const struct mirror *mirror, uint8_t to, uint64_t owne
 static enum status fence(struct machine *machine, uint8_t to, uint64_t owner)
 {
     struct mirror *mirror = machine->mirror;
-    bool has_owners = machine->feature_level >= FEATURE_LEVEL_4;
+    bool has_owners = machine_has(machine, CAPABILITY_FENCE_OWNERS);
     if (to > FENCE_REPLACED) {
         return STATUS_INVALID_ARGUMENT;
     }

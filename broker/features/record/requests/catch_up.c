@@ -199,12 +199,13 @@ static bool leader_step(struct broker *broker, uint64_t waited_ms)
 {
     struct catch_up *catch_up = &broker->cluster->catch_up;
     uint32_t level = machine_feature_level(broker->machine);
-    if (!has_peers(broker) || level < FEATURE_LEVEL_3 || waited_ms >= LEADER_WAIT_MS) {
+    if (!has_peers(broker) || !LEVEL_HAS(level, CAPABILITY_CLUSTER_RECORD) ||
+        waited_ms >= LEADER_WAIT_MS) {
         return true;
     }
     if (!catch_up->record_taken && !catch_up->asked && waited_ms >= RECORD_WAIT_MS) {
         catch_up->asked = true;
-        if (level >= FEATURE_LEVEL_4) {
+        if (LEVEL_HAS(level, CAPABILITY_PEER_NEWS)) {
             peer_news_ask(broker, &catch_up->asking);
         }
     }

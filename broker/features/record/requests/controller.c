@@ -125,7 +125,7 @@ enum status controller_refresh(struct controller *controller)
         controller->sightings.began_ms = now;
         return STATUS_NOT_LEADER;
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_CLUSTER_RECORD)) {
         return STATUS_NO_LEADER;
     }
     if (now > controller->sightings.now_ms + SILENCE_MS / 2) {

@@ -193,10 +193,10 @@ static void visit_deletion(struct visit *visit, int32_t number)
     bool gone = group == NULL || group->state == GROUP_RETIRED;
     const struct group_sighting *sighting =
         gone ? NULL : sightings_group(&controller->sightings, group);
-    if (gone ||
-        (sighting != NULL && sighting->session != 0 && sighting->report.level < FEATURE_LEVEL_4 &&
-         visit->inner.data[0] == ITEM_CONSUMER_GROUP &&
-         sighting->report.taken >= visit->item->sequence)) {
+    if (gone || (sighting != NULL && sighting->session != 0 &&
+                 !LEVEL_HAS(sighting->report.level, CAPABILITY_LIVES) &&
+                 visit->inner.data[0] == ITEM_CONSUMER_GROUP &&
+                 sighting->report.taken >= visit->item->sequence)) {
         const struct operation_item end = {
             ITEM_MERGE, visit->item->stamp, visit->item->node.key, {0}};
         note_write(controller, controller_write(controller, &end, NULL));

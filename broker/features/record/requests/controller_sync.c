@@ -48,7 +48,7 @@ static void put_items(const struct controller *controller, int32_t number,
         response->taken = item->sequence;
         // Below feature level 4, send a consumer group's deletion as a tombstone. A topic's
         // deletion waits for the upgrade, because the group would also delete later messages.
-        if (response->level < FEATURE_LEVEL_4 && item->present &&
+        if (!LEVEL_HAS(response->level, CAPABILITY_LIVES) && item->present &&
             record_key_parse(item->node.key, ITEM_DELETION, &addressee, &inner) &&
             addressee == number && inner.data[0] == ITEM_CONSUMER_GROUP) {
             sync_put_item(out, item->stamp, inner, (struct slice){0});
@@ -358,7 +358,7 @@ static enum status defer(struct exchange *exchange, int32_t number, struct opera
     const struct waiter waiter = {.done = on_applied, .context = exchange};
     const struct item_key key = record_key(ITEM_DELETION, number, item.key);
     const struct item *earlier = machine_item_find(broker->machine, item_key_slice(&key));
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_4 ||
+    if (!machine_has(broker->machine, CAPABILITY_LIVES) ||
         item_class_of(item_key_slice(&key)) == ITEM_CLASSES) {
         return controller_intend(exchange->controller, number, &item, &waiter);
     }

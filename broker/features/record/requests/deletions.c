@@ -53,7 +53,7 @@ static void write_unaware(struct broker *broker, enum item_mode mode, uint64_t s
 
 void deletions_note_unaware(struct broker *broker)
 {
-    if (machine_feature_level(broker->machine) >= FEATURE_LEVEL_4 &&
+    if (machine_has(broker->machine, CAPABILITY_LIVES) &&
         machine_item_find(broker->machine, unaware_key()) == NULL) {
         write_unaware(broker, ITEM_SET, broker_now_ms(broker));
     }

@@ -10,11 +10,11 @@ void item_offer(const struct machine *machine, const struct item *item, uint64_t
                 struct buf *out)
 {
     struct buf value = {0};
-    if (level < FEATURE_LEVEL_4 && item_needs_level_4(item->node.key)) {
+    if (!LEVEL_HAS(level, CAPABILITY_LIVES) && item_needs_lives(item->node.key)) {
         return;
     }
     machine_item_value(machine, item, &value);
-    if (level < FEATURE_LEVEL_4 && item->node.key.data[0] == ITEM_USER) {
+    if (!LEVEL_HAS(level, CAPABILITY_USER_STAMPS) && item->node.key.data[0] == ITEM_USER) {
         user_strip_stamps(&value);
     }
     sync_put_item(out, item->stamp, item->node.key, buf_slice(&value));
@@ -58,13 +58,13 @@ enum status item_take(struct broker *broker, const struct operation_item *offere
     struct operation_item put = *offered;
     struct item_key deletion;
     uint8_t kind = put.key.data[0];
-    bool level_4 = machine_feature_level(broker->machine) >= FEATURE_LEVEL_4;
-    if (!level_4 && item_needs_level_4(put.key)) {
+    bool has_lives = machine_has(broker->machine, CAPABILITY_LIVES);
+    if (!has_lives && item_needs_lives(put.key)) {
         return STATUS_STALE;
     }
     // A record below feature level 4 orders a deletion with a tombstone. Convert that to an
     // ITEM_DELETION, which in this case keeps a consumer group's offsets.
-    if (level_4 && put.value.size == 0 && (kind == ITEM_TOPIC || kind == ITEM_CONSUMER_GROUP)) {
+    if (has_lives && put.value.size == 0 && (kind == ITEM_TOPIC || kind == ITEM_CONSUMER_GROUP)) {
         deletion = record_key(ITEM_DELETION, broker->group->number, put.key);
         put.key = item_key_slice(&deletion);
         put.value = slice_text(kind == ITEM_TOPIC ? DELETION_WHOLE : DELETION_KEEPS_OFFSETS);
@@ -77,7 +77,7 @@ enum status item_take(struct broker *broker, const struct operation_item *offere
     if (item != NULL && item->stamp == put.stamp && slice_equals(buf_slice(&held), put.value)) {
         return STATUS_STALE;
     }
-    if (level_4 && kind == ITEM_USER) {
+    if (machine_has(broker->machine, CAPABILITY_USER_STAMPS) && kind == ITEM_USER) {
         return take_user(broker, &put, item, buf_slice(&held), waiter);
     }
     if (item != NULL && item->stamp > put.stamp) {

@@ -398,7 +398,7 @@ static bool may_ask(const struct record_sync *sync)
     const struct broker *broker = sync->broker;
     return sync->state == SYNC_IDLE && broker_leads(broker) && broker->topology != NULL &&
            !broker->group->metadata && !broker->stopping &&
-           machine_feature_level(broker->machine) >= FEATURE_LEVEL_3;
+           machine_has(broker->machine, CAPABILITY_CLUSTER_RECORD);
 }
 
 void record_sync_turn(struct record_sync *sync)

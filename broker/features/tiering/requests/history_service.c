@@ -43,13 +43,13 @@ static void history_close_service(struct broker *broker)
 bool history_leads(const struct broker *broker)
 {
     return broker_leads(broker) && !broker->stopping &&
-           machine_feature_level(broker->machine) >= FEATURE_LEVEL_3;
+           machine_has(broker->machine, CAPABILITY_HISTORY);
 }
 
 bool history_archives(const struct broker *broker)
 {
     return broker->ports->archive.submit != NULL && !broker->ports->archive.read_only &&
-           machine_feature_level(broker->machine) >= FEATURE_LEVEL_3;
+           machine_has(broker->machine, CAPABILITY_HISTORY);
 }
 
 bool history_place(const struct broker *broker, uint64_t *lineage)
@@ -191,7 +191,7 @@ uint64_t history_survey(struct broker *broker, const struct history_demand *dema
     service->demand = *demand;
     service->order = (struct pack_order){0};
     service->unpacked = UINT64_MAX;
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3 ||
+    if (!machine_has(broker->machine, CAPABILITY_HISTORY) ||
         (demand->due <= cut && !demand->ahead)) {
         return UINT64_MAX;
     }

@@ -144,7 +144,7 @@ enum status process_purge_topic(struct broker *broker, struct request *request)
         return request_fail(request, STATUS_INVALID_ARGUMENT,
                             "topic is required, before is a time in ms, and dryRun true or false");
     }
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_HISTORY)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "purging a topic needs feature level 3: upgrade every node first");
     }
@@ -188,7 +188,7 @@ enum status process_topic_usage(struct broker *broker, struct request *request)
     struct slice name;
     bool one = command_find(request->command, "topic", &name);
     struct json_writer json = {.out = &request->body};
-    if (machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {
+    if (!machine_has(broker->machine, CAPABILITY_HISTORY)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "bytes per topic need feature level 3: upgrade every node first");
     }

@@ -67,7 +67,7 @@ static enum status open_import(struct writing *writing, const struct replica_res
 
 bool restore_forks(const struct settings *settings)
 {
-    return settings->feature_level_max >= FEATURE_LEVEL_4;
+    return LEVEL_HAS(settings->feature_level_max, CAPABILITY_FORKS);
 }
 
 static enum status check_history(const struct writing *writing, struct replica_restore *restore,

@@ -106,8 +106,8 @@ static void put_fork(struct writing *writing, const struct takeover *takeover)
     const struct machine *machine = writing->state->machine;
     uint64_t time_ms = epoch_wall_ms(epoch_of(takeover->term));
     if ((takeover->forks || takeover->pauses_retention) &&
-        machine_feature_level(machine) < FEATURE_LEVEL_4) {
-        entry_put_feature_level(&writing->entry, FEATURE_LEVEL_4);
+        !machine_has(machine, CAPABILITY_FORKS)) {
+        entry_put_feature_level(&writing->entry, capability_level(CAPABILITY_FORKS));
     }
     if (takeover->forks && !takeover->metadata) {
         entry_put_fork(&writing->entry, &(struct operation_fork){time_ms});

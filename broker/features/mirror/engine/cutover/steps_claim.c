@@ -6,12 +6,13 @@
  * All attempts use the same group name ("claim" in the engine's notes), so an old claim that a
  * replica of the source brings back is not taken for a rival's. */
 #include "broker/features/mirror/engine/cutover/steps.h"
+#include "common/base/cluster/capability.h"
 #include "common/base/random.h"
 #include "common/remoting/body_group.h"
 
 #include <inttypes.h>
 
-enum { LEVEL_WITH_OWNERS = 4, RIVAL_WAIT_MS = 10000 };
+enum { RIVAL_WAIT_MS = 10000 };
 
 enum { CLAIM_NOTE, CLAIM_CREATE, CLAIM_LIST };
 
@@ -22,7 +23,8 @@ bool attempt_has_claimed(const struct cutover *cutover)
 
 bool attempt_lacks_claim(const struct cutover *cutover)
 {
-    return (cutover->context->apache || cutover->copy->life.level < LEVEL_WITH_OWNERS) &&
+    return (cutover->context->apache ||
+            !LEVEL_HAS(cutover->copy->life.level, CAPABILITY_FENCE_OWNERS)) &&
            !attempt_has_claimed(cutover);
 }
 
