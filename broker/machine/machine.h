@@ -155,7 +155,11 @@ struct transaction {
     uint32_t attempts; /* Checks handed to a producer. */
     uint64_t stored_ms;
     uint64_t last_check_ms; /* 0: never. */
-    uint64_t decided_ms;    /* While open: when a person had its checks begin anew; 0: never. */
+    /* The store has one column for both. */
+    union {
+        uint64_t rechecked_ms; /* While open: when its checks last began anew; 0: never. */
+        uint64_t decided_ms;   /* Once decided. */
+    };
     int64_t visible_offset; /* Queue offset if its commit made it visible, else -1. */
     bool settled_by_hand;
     bool expired_by_age;

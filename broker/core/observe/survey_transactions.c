@@ -4,6 +4,7 @@
 #include "broker/core/observe/survey.h"
 #include "broker/core/txn/txn_service.h"
 #include "broker/machine/transactions/contradictions.h"
+#include "broker/machine/transactions/transaction_states.h"
 
 enum {
     SAMPLES_MAX = 8, /* The most pending transactions examined per producer group. */
@@ -42,7 +43,7 @@ static enum observation_kind diagnose(const struct survey *survey, const struct 
         bool overdue = half->due.due + survey->delay_ms <= broker_now_ms(broker);
         return found && overdue ? OBSERVED_PRODUCERS_OFFLINE : OBSERVATION_KINDS;
     }
-    return half->attempts >= UNDECIDED_CHECKS && half->notes.provisional_ms == 0
+    return half->attempts >= UNDECIDED_CHECKS && !transaction_had_provisional_rollback(half)
                ? OBSERVED_TRANSACTIONS_UNDECIDED
                : OBSERVATION_KINDS;
 }

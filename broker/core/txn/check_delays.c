@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/txn/txn_service.h"
+#include "broker/machine/transactions/transaction_states.h"
 #include "common/base/config.h"
 #include "common/base/decimal.h"
 #include "common/remoting/properties.h"
@@ -72,9 +73,9 @@ void check_delays_note_unknown(struct check_delays *delays, const struct transac
  * check-back, and neither its sender nor an operator has asked for one. */
 static bool is_unspoken(const struct check_delays *delays, const struct transaction *transaction)
 {
-    bool rechecked = transaction->decided_ms != 0 && !transaction->resent;
-    return transaction->state == TRANSACTION_PENDING && transaction->attempts == 0 && !rechecked &&
-           transaction->notes.provisional_ms == 0 &&
+    bool requested = transaction_is_rechecked(transaction) && !transaction->resent;
+    return transaction->state == TRANSACTION_PENDING && transaction->attempts == 0 && !requested &&
+           !transaction_had_provisional_rollback(transaction) &&
            (delays->unknown == NULL ||
             delays->unknown[slot_of(transaction)] != mark_of(transaction));
 }

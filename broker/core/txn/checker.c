@@ -6,6 +6,7 @@
 #include "broker/machine/delays/delays.h"
 #include "broker/machine/segments/relocation.h"
 #include "broker/machine/state/feature.h"
+#include "broker/machine/transactions/transaction_states.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
@@ -229,12 +230,6 @@ static bool propose_expire(struct broker *broker, uint64_t position, bool age)
     return true;
 }
 
-/* A person who has the checks begin anew starts its age anew, as well. */
-static uint64_t waits_since_ms(const struct transaction *pending)
-{
-    return pending->decided_ms == 0 ? pending->stored_ms : pending->decided_ms;
-}
-
 /* Asked often enough, or simply too old: given up visibly, until a person or its producer settles
  * it. Proposing one twice does no harm: the second finds it expired. */
 static void give_up_exhausted(struct checker *checker)
@@ -259,11 +254,11 @@ static void give_up_exhausted(struct checker *checker)
     const struct transaction *oldest =
         machine_transaction_next(broker->machine, TRANSACTION_PENDING, NULL);
     while (oldest != NULL && given_up < ROUND_MAX) {
-        if (timekeeper_age_ms(broker, waits_since_ms(oldest)) >
+        if (timekeeper_age_ms(broker, transaction_waiting_since_ms(oldest)) >
             live_transaction_age_max_ms(&broker->live)) {
             given_up +=
                 oldest->claim == CLAIM_NONE && propose_expire(broker, oldest->position, true);
-        } else if (oldest->decided_ms == 0) {
+        } else if (!transaction_is_rechecked(oldest)) {
             break; // Those behind it wait no longer than it does.
         }
         oldest = machine_transaction_next(broker->machine, TRANSACTION_PENDING, oldest);

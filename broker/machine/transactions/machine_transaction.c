@@ -58,7 +58,7 @@ static void check_anew(struct machine *machine, struct transaction *transaction,
     transaction->notes.provisional_ms = 0;
     transaction->notes.denied_late = false;
     transaction->expired_by_age = false;
-    transaction->decided_ms = machine->meta.clock_ms; // Its age begins anew, too.
+    transaction->rechecked_ms = machine->meta.clock_ms; // Its age begins anew, too.
 }
 
 /* Its local transaction begins only now: the next check waits, and the answers to those before say
@@ -98,8 +98,7 @@ static bool take_provisional(struct machine *machine, struct transaction *transa
     }
     if (transaction->notes.provisional_ms == 0 && end->grace_ms > 0) {
         uint64_t until_ms = check_due_ms(machine, end->grace_ms);
-        uint64_t begun_ms =
-            transaction->decided_ms != 0 ? transaction->decided_ms : transaction->stored_ms;
+        uint64_t begun_ms = transaction_waiting_since_ms(transaction);
         (transaction->state == TRANSACTION_EXPIRED ? check_anew : reschedule)(machine, transaction,
                                                                               until_ms);
         ASSERT(transaction_may_move(transaction_phase(transaction), MOVE_DENY));
@@ -431,7 +430,7 @@ void apply_checked(struct machine *machine, const struct operation *operation,
 static bool is_checked_anew(const struct machine *machine, const struct transaction *transaction)
 {
     return machine->feature_level >= FEATURE_LEVEL_3 && transaction->state == TRANSACTION_PENDING &&
-           transaction->decided_ms != 0 && transaction->attempts == 0;
+           transaction_is_rechecked(transaction) && transaction->attempts == 0;
 }
 
 /* A halt ends only a pending claim, and an ordinary EXPIRE only what has none. */

@@ -4,6 +4,7 @@
 #define BROKER_MACHINE_TRANSACTIONS_REVIEW_TABLE_H
 
 #include "broker/machine/transactions/contradictions.h"
+#include "broker/machine/transactions/transaction_states.h"
 
 struct review_state {
     /* The identity rule that takes effect when the current entry ends. Its id is RULE_NONE if there
@@ -20,11 +21,6 @@ struct review_state {
     struct map grants; /* The claims that this group has recently granted, oldest first. */
     uint64_t grant_next;
 };
-
-static inline bool transaction_is_open(const struct transaction *transaction)
-{
-    return transaction->state == TRANSACTION_PENDING || transaction->state == TRANSACTION_EXPIRED;
-}
 
 /* --- twin_table.c: a family is the transactions with one identity and rule ------------------ */
 

@@ -16,9 +16,9 @@ enum transaction_phase transaction_phase(const struct transaction *transaction)
     bool claims = transaction->claim == CLAIM_OPEN;
     switch (transaction->state) {
     case TRANSACTION_PENDING:
-        return claims                                   ? PHASE_CLAIMING
-               : transaction->notes.provisional_ms != 0 ? PHASE_PROVISIONAL
-                                                        : PHASE_PENDING;
+        return claims                                              ? PHASE_CLAIMING
+               : transaction_had_provisional_rollback(transaction) ? PHASE_PROVISIONAL
+                                                                   : PHASE_PENDING;
     case TRANSACTION_EXPIRED:
         return claims ? PHASE_HALTED : PHASE_EXPIRED;
     case TRANSACTION_COMMITTED:

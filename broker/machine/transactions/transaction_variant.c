@@ -35,7 +35,7 @@ void twin_supersede(struct machine *machine, struct transaction *transaction)
 {
     ASSERT(!transaction_is_open(transaction));
     twin_remove(machine, transaction);
-    if (transaction->claim == CLAIM_LOST || transaction->state == TRANSACTION_COMMITTED) {
+    if (transaction_ended_in_commit(transaction)) {
         transaction->has_identity = false;
         if (transaction->outcome_number < machine->outcomes_written) {
             machine->outcomes_written = transaction->outcome_number;

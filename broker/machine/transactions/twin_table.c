@@ -77,8 +77,7 @@ bool family_has_rival(const struct transaction *member, const struct transaction
     const struct transaction *at = member;
     do {
         if (at != but &&
-            (transaction_is_open(at) ||
-             (decided_too && (at->state == TRANSACTION_COMMITTED || at->claim == CLAIM_LOST)))) {
+            (transaction_is_open(at) || (decided_too && transaction_ended_in_commit(at)))) {
             return true;
         }
         at = next_member(at);
