@@ -13,6 +13,7 @@ import subprocess
 import sys
 
 sys.dont_write_bytecode = True
+import capabilities
 import features
 from clang_tools import clang_tool
 
@@ -258,6 +259,11 @@ def check_calls(name, code, say):
                 say(name, number, f"{match.group(0).strip()} is not used here: {instead}")
 
 
+def check_capabilities(name, text, say):
+    if capabilities.applies_to(name) and "level" in text.lower():
+        capabilities.check_comparisons(name, code_of(capabilities.reveal_json_levels(text)), say)
+
+
 def check_lengths(name, text, code, say):
     for number, line in enumerate(text.split("\n"), 1):
         # Columns, not bytes.
@@ -317,6 +323,7 @@ def main():
         check_call_levels(name, code, say)
         check_markers(name, text, say)
         check_calls(name, code, say)
+        check_capabilities(name, text, say)
         check_lengths(name, text, code, say)
         check_guard(name, text, say)
     if "--no-format" not in sys.argv:

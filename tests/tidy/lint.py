@@ -44,9 +44,18 @@ def language(path):
     return match and ("python" if match[1].startswith(b"python") else "shell")
 
 
-def without_exempt(paths, exempt):
+def exempt_files():
+    lines = (HERE / "unlinted.txt").read_text().splitlines()
+    return {ROOT / line for line in lines if not line.startswith("#")}
+
+
+def moved_names(exempt):
     """A file counts as moved if an exempt file of its name is gone from its listed place."""
-    moved = {path.name for path in exempt if not path.exists()}
+    return {path.name for path in exempt if not path.exists()}
+
+
+def without_exempt(paths, exempt):
+    moved = moved_names(exempt)
     return [path for path in paths if path not in exempt and path.name not in moved]
 
 
@@ -143,8 +152,7 @@ def main(arguments):
         if not os.path.isfile(argument):
             print(f"lint.py: {argument} is not a file\n\n{__doc__}", file=sys.stderr)
             return 2
-    lines = (HERE / "unlinted.txt").read_text().splitlines()
-    exempt = {ROOT / line for line in lines if not line.startswith("#")}
+    exempt = exempt_files()
     paths = [Path(argument).resolve() for argument in arguments] or worktree.files()
     try:
         work = [command for path in without_exempt(paths, exempt) for command in commands(path)]

@@ -84,6 +84,31 @@ class Checks(unittest.TestCase):
         names = ("admin/new.c", check.READS_REMARKS)
         self.assertEqual([findings(check.check_calls, name, code) for name in names], [1, 0])
 
+    def test_comparing_a_feature_level_with_a_number_fails(self):
+        for code in ("machine->feature_level >= FEATURE_LEVEL_4",
+                     "machine_feature_level(machine_of(broker)) <\n    4",
+                     "3 <= sighting->report.level",
+                     "settings->feature_level_max != 1",
+                     "life.level < LEVEL_WITH_OWNERS",
+                     "level == CAPABILITY_CLAIMS",
+                     "enum { WITH_OWNERS = FEATURE_LEVEL_4 };",
+                     'if (json_member_number(json_array_get(all, i), "featureLevel") > 2) {',
+                     'json_get_i64(status, "featureLevel", 0) >= 3'):
+            self.assertEqual(findings(check.check_capabilities, "admin/new.c", code), 1, code)
+
+    def test_capabilities_and_other_levels_pass(self):
+        for code in ("LEVEL_HAS(report.level, CAPABILITY_LIVES)",
+                     "member->feature_level != 0 && level > machine->feature_level",
+                     "level > FEATURE_LEVEL_SUPPORTED",
+                     "options->delay_level > 18 || level >= LOG_WARN || level << 2",
+                     'puts("level < 3"); // FEATURE_LEVEL_3'):
+            self.assertEqual(findings(check.check_capabilities, "admin/new.c", code), 0, code)
+
+    def test_older_files_and_tests_may_compare_levels(self):
+        for name in ("broker/machine/machine.c", "broker/machine/consumers/machine_lock.c",
+                     "tests/unit/new.c"):
+            self.assertEqual(findings(check.check_capabilities, name, "level < 3"), 0, name)
+
     def test_broken_links_and_anchors_are_found(self):
         self.write("b.md", "# The `log`, today\n## Twice\n## Twice\n```\n# code\n```\n")
         page = self.write("a.md", "# Top\n[x](b.md#the-log-today) [x](b.md#twice-1) [x](#top)\n"

@@ -132,10 +132,10 @@ static const char *old_value(const struct fence_setting *setting, const json_t *
 static json_t *changes_of(const json_t *config, const json_t *old, bool replicated)
 {
     json_t *changes = json_array();
-    for (int level = LEVEL_STOP; level >= LEVEL_HOLD; level--) {
+    for (int fence_level = LEVEL_STOP; fence_level >= LEVEL_HOLD; fence_level--) {
         struct buf lines = {0};
         for (size_t i = 0; i < FENCE_SETTING_COUNT; i++) {
-            const char *value = (int)fence_settings[i].level == level
+            const char *value = (int)fence_settings[i].level == fence_level
                                     ? old_value(&fence_settings[i], config, old, replicated)
                                     : NULL;
             if (value != NULL) {

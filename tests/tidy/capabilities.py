@@ -1,0 +1,49 @@
+"""The rule that newer product code asks for a capability by name, and never for a level's number.
+
+It reads text, not types. A feature level is anything with "feature_level" or "featureLevel" in its
+name, and any `level` or `*_level` that OTHER_LEVELS does not list.
+"""
+
+import functools
+import re
+
+import lint
+from worktree import ROOT
+
+DECLARATIONS = ("common/base/cluster/feature_level.h", "common/base/cluster/capability.h")
+OTHER_LEVELS = ("delay_level", "log_level", "retry_level", "bound_level", "fence_level")
+ADVICE = "ask for a capability with machine_has() or LEVEL_HAS() (common/base/cluster/capability.h)"
+
+COMPARES = r"\s*(?<![-<>])(?:[<>=!]=|[<>])\s*"
+ARGUMENTS = r"\((?:[^()]|\([^()]*\))*\)"
+LEVEL = (rf"\b(?!\w*(?:{'|'.join(OTHER_LEVELS)}))"
+         rf"(?:\w*feature_level\w*|(?:\w+_)?level(?:_max)?)\b(?:{ARGUMENTS})?")
+# 0 means "unknown", and FEATURE_LEVEL_SUPPORTED is a bound. Neither stands for a capability.
+NUMBER = r"\b(?:[1-9]\w*|(?!FEATURE_LEVEL_SUPPORTED|NULL|LOG_|\w*_MAX\b)[A-Z][A-Z0-9_]+)\b"
+BARE = re.compile(rf"{LEVEL}{COMPARES}{NUMBER}|{NUMBER}{COMPARES}(?:\w+(?:\.|->))*{LEVEL}"
+                  r"|\bFEATURE_LEVEL_\d+\b")
+JSON_LEVEL = re.compile(rf'\b\w+\((?:[^()"]|{ARGUMENTS})*"featureLevel\w*"[^()]*\)')
+
+
+@functools.cache
+def exemptions():
+    exempt = lint.exempt_files()
+    return exempt, lint.moved_names(exempt)
+
+
+def applies_to(name):
+    exempt, moved = exemptions()
+    path = ROOT / name
+    return not (name.startswith(("tests/", *DECLARATIONS)) or path in exempt or path.name in moved)
+
+
+def reveal_json_levels(text):
+    """Replaces each read of a level from JSON by a name, which survives the blanking of strings."""
+    if '"featureLevel' not in text:
+        return text
+    return JSON_LEVEL.sub(lambda read: "feature_level" + "\n" * read[0].count("\n"), text)
+
+
+def check_comparisons(name, code, say):
+    for match in BARE.finditer(code):
+        say(name, code.count("\n", 0, match.start()) + 1, f"{' '.join(match[0].split())}: {ADVICE}")
