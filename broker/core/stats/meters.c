@@ -1,9 +1,9 @@
 #include "broker/core/stats/meters.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/stats/group_figures.h"
 #include "broker/machine/consumers/backlog.h"
 #include "broker/machine/runs/queue_history.h"
-#include "common/base/min_max.h"
 #include "common/remoting/names.h"
 
 enum { STEP_QUEUES = 8192, STEP_TOPICS = 4096, PRUNE_SCANS = 60 };
@@ -80,22 +80,6 @@ static void add_lag(void *context, struct slice group, struct slice topic, uint6
     }
 }
 
-/* Counts the messages of a dead-letter topic that no operator has handled. `raftmq dlq` commits an
- * offset past those that it has replayed or purged. */
-static uint64_t unresolved(const struct machine *machine, const struct topic *topic)
-{
-    uint64_t count = 0;
-    for (uint32_t i = 0; i < topic->queue_count; i++) {
-        const struct queue *queue = &topic->queues[i];
-        int64_t resolved = 0;
-        machine_offset_find(machine, slice_text(GROUP_DEAD_LETTERS), name_slice(&topic->name),
-                            queue->id, &resolved);
-        resolved = i64_max(resolved, queue->offset_first);
-        count += resolved < queue->offset_next ? (uint64_t)(queue->offset_next - resolved) : 0;
-    }
-    return count;
-}
-
 static void add_usage(struct meters *meters, const struct topic *topic)
 {
     struct topic_usage usage = topic_usage(topic);
@@ -131,7 +115,7 @@ static enum status scan_topics(struct meters *meters, const struct machine *mach
         add_usage(meters, topic);
         if (topic_is_dead_letter(name)) {
             *series_values(&meters->tables[METER_DEAD_LETTERS], topic_group(name), unnamed) +=
-                unresolved(machine, topic);
+                (uint64_t)unresolved_letters(machine, topic);
         }
     }
     return STATUS_OK;

@@ -1,6 +1,7 @@
 /* Which stored messages the metrics count. */
 #include "broker/core/stats/meters.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/names.h"
 #include "tests/unit/broker/core/consume/pop_fixture.h"
 
 static struct meters meters;
@@ -26,9 +27,8 @@ static uint64_t dead_lettered(void)
     return *series_values(&meters.tables[METER_DEAD_LETTERED], slice_text("G"), slice_text(""));
 }
 
-static void a_popped_message_that_runs_out_of_retries_is_counted(void **state)
+static void exhaust_retries(void)
 {
-    (void)state;
     harness_send(consumer, REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, 1, 0,
                  slice_text("{\"groupName\":\"G\",\"retryMaxTimes\":1}"), NULL);
     harness_commit(harness);
@@ -40,6 +40,12 @@ static void a_popped_message_that_runs_out_of_retries_is_counted(void **state)
     }
     pop(consumer, 2, "32");
     harness_commit(harness);
+}
+
+static void a_popped_message_that_runs_out_of_retries_is_counted(void **state)
+{
+    (void)state;
+    exhaust_retries();
     const struct machine *machine = harness_leader(harness)->machine;
     assert_int_equal(machine_queue_find(machine, slice_text("%DLQ%G"), 0)->offset_next, 1);
     assert_int_equal(dead_lettered(), 1);
@@ -62,6 +68,34 @@ static void so_is_a_message_of_a_lite_topic(void **state)
     assert_int_equal(dead_lettered(), 1);
 }
 
+static uint64_t unresolved_with_mark(int64_t mark)
+{
+    static struct operation_offsets offsets = {.count = 1};
+    struct broker *broker = &harness_leader(harness)->broker;
+    struct buf *entry = NULL;
+    offsets.commits[0] = (struct offset_commit){.group = slice_text(GROUP_DEAD_LETTERS),
+                                                .topic = slice_text("%DLQ%G"),
+                                                .offset = mark,
+                                                .reset = true};
+    assert_int_equal(proposer_begin(&broker->proposer, 64, &entry), STATUS_OK);
+    entry_put_offsets(entry, &offsets);
+    proposer_add(&broker->proposer, &(struct waiter){0});
+    harness_commit(harness);
+    while (!meters_scan(&meters, broker)) {
+    }
+    return *series_values(&meters.tables[METER_DEAD_LETTERS], slice_text("G"), slice_text(""));
+}
+
+/* `raftmq dlq` ignores such a mark and lists the messages, so the metric must count them. */
+static void a_mark_beyond_the_end_resolves_no_dead_letter(void **state)
+{
+    (void)state;
+    exhaust_retries();
+    assert_int_equal(unresolved_with_mark(0), 1);
+    assert_int_equal(unresolved_with_mark(1), 0);
+    assert_int_equal(unresolved_with_mark(2), 1);
+}
+
 #define METERED_TEST(name) cmocka_unit_test_setup_teardown(name, setup_metered, teardown_metered)
 
 int main(void)
@@ -69,6 +103,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         METERED_TEST(a_popped_message_that_runs_out_of_retries_is_counted),
         METERED_TEST(so_is_a_message_of_a_lite_topic),
+        METERED_TEST(a_mark_beyond_the_end_resolves_no_dead_letter),
     };
     return cmocka_run_group_tests_name("meters", tests, NULL, NULL);
 }
