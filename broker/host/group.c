@@ -396,6 +396,7 @@ static void on_registrar_closed(void *context)
 
 static void close_network(struct group_host *host)
 {
+    ASSERT(host->stop_wanted || recovery_closes(host->recovery)); // Or it would never reopen.
     stopping_move(&host->stopping, CLOSING_NETWORK);
     host->broker.stopping = true;
     archive_lanes_stop(host->archive);

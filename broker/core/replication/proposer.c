@@ -125,6 +125,7 @@ static struct waiter *batch_add_waiter(struct batch *batch)
 
 void proposer_add(struct proposer *proposer, const struct waiter *waiter)
 {
+    ASSERT(!list_empty(&proposer->ready)); // proposer_begin() has opened a batch.
     struct batch *batch = CONTAINER_OF(proposer->ready.prev, struct batch, link);
     enum operation_type type = entry_type_after(&batch->entry, batch->counted);
     const struct operation_row *row = operation_row_of(type);
@@ -154,6 +155,7 @@ void proposer_add(struct proposer *proposer, const struct waiter *waiter)
 /* Where a batch is decides whose bytes it counts among. */
 static void ready_remove(struct proposer *proposer, struct batch *batch)
 {
+    ASSERT(proposer->ready_size >= batch->counted);
     list_remove(&batch->link);
     proposer->ready_size -= batch->counted;
     proposer->last_size = batch->counted < ENTRY_SIZE_TARGET ? batch->counted : ENTRY_SIZE_TARGET;
@@ -173,6 +175,7 @@ static void ready_put_back(struct proposer *proposer, struct batch *batch)
 
 static void forwarded_remove(struct proposer *proposer, struct batch *batch)
 {
+    ASSERT(proposer->forwarded_size >= batch->counted);
     list_remove(&batch->link);
     proposer->forwarded_size -= batch->counted;
 }
@@ -408,6 +411,7 @@ static bool batch_forward(struct proposer *proposer, struct batch *batch)
         awaits_proof(proposer)) {
         return false; // Waits for answers; proposer_tick() bounds how long.
     }
+    ASSERT(batch->of_leader_count == 0); // A leader's decisions end with its term.
     batch->opaque = proposer->next_opaque;
     proposer->next_opaque = proposer->next_opaque == INT32_MAX ? 1 : proposer->next_opaque + 1;
     batch->connection = broker->leader_connection;

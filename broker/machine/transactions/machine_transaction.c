@@ -26,6 +26,8 @@ static void count_end(struct machine *machine, const struct operation_result *re
 /* Of one that is pending. */
 static void reschedule(struct machine *machine, struct transaction *transaction, uint64_t due_ms)
 {
+    // An expired or claiming transaction is in another heap.
+    ASSERT(transaction->state == TRANSACTION_PENDING && transaction->claim != CLAIM_OPEN);
     struct heap *due = &transaction->schedule->due;
     heap_remove(due, &transaction->due);
     heap_put(due, &transaction->due, due_ms, transaction->position);
