@@ -12,6 +12,7 @@
 #include "tests/sim/cluster/sim_careless.h"
 #include "tests/sim/cluster/sim_forward.h"
 #include "tests/sim/cluster/sim_history.h"
+#include "tests/sim/cluster/sim_invariants.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_record.h"
 #include "tests/sim/cluster/sim_tenants.h"
@@ -73,6 +74,7 @@ void __wrap_broker_apply(struct broker *broker, const struct replica_entry *entr
 {
     if (logs_fork) {
         __real_broker_apply(broker, entry, proposal);
+        sim_invariants_on_applied(broker);
         return;
     }
     bool ledger_follows = !broker->group->metadata && ledger_history_begin(entry->payload);
@@ -84,6 +86,7 @@ void __wrap_broker_apply(struct broker *broker, const struct replica_entry *entr
     }
     sim_forward_configure(broker);
     __real_broker_apply(broker, entry, proposal);
+    sim_invariants_on_applied(broker);
     if (proposal != NULL) {
         sim_backup_on_acknowledged(broker, entry);
     }

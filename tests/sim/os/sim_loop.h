@@ -28,6 +28,9 @@ struct sim_loop {
     struct list closing;
     struct list handles;
     size_t active; /* Handles and requests that keep it alive. */
+    /* Called after each callback of the loop; NULL: nothing is. */
+    void (*after_step)(void *context);
+    void *step_context;
 };
 
 /* Something for the next turn; in the loop's list at most once. */

@@ -99,6 +99,13 @@ void sim_loop_ready(struct sim_loop *loop, struct sim_ready *ready)
 
 /* ---- A turn ---- */
 
+static void end_step(const struct sim_loop *loop)
+{
+    if (loop->after_step != NULL) {
+        loop->after_step(loop->step_context);
+    }
+}
+
 static void run_timers(struct sim_loop *loop)
 {
     struct heap_node *first;
@@ -111,6 +118,7 @@ static void run_timers(struct sim_loop *loop)
             uv_timer_start(timer, call, handle->repeat_ms, handle->repeat_ms);
         }
         call(timer);
+        end_step(loop);
     }
 }
 
@@ -131,6 +139,7 @@ static void run_active(struct list *active, bool idle)
         } else {
             handle->call.check((uv_check_t *)handle->uv);
         }
+        end_step(handle->loop);
     }
 }
 
@@ -144,6 +153,7 @@ static void run_ready(struct sim_loop *loop)
     while (!list_empty(&batch)) {
         struct sim_ready *ready = CONTAINER_OF(list_pop(&batch), struct sim_ready, link);
         ready->run(ready);
+        end_step(loop);
     }
 }
 
@@ -167,6 +177,7 @@ static void run_closings(struct sim_loop *loop)
         free(handle);
         if (on_closed != NULL) {
             on_closed(uv);
+            end_step(loop);
         }
     }
 }

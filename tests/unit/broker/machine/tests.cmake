@@ -23,6 +23,8 @@ raftmq_unit_test(broker/machine/delayed LINK raftmq_machine SOURCES ${MACHINE_DR
 raftmq_unit_test(broker/machine/transactions LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/outcomes LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/transaction_model LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
+raftmq_unit_test(broker/machine/transaction_invariants LINK raftmq_machine
+                 SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/pop LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/locks LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/uniques LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
