@@ -135,8 +135,7 @@ def leaps(stage, name):
     consumer = Consumer(stage, name, name)
     with consumer.lock:
         call(consumer.at("broker-a"), Request.UPDATE_CONSUMER_OFFSET, expect=None,
-             consumerGroup=name, topic=name, queueId=0,
-             commitOffset=1000000)
+             consumerGroup=name, topic=name, queueId=0, commitOffset=1000000)
     found = yield [consumer]
     type_remedy(stage.cluster.cli, found, expect=None)  # It warns that producers have sent since.
 

@@ -139,6 +139,7 @@ class Network:
         self.directory = self.stack.enter_context(
             tempfile.TemporaryDirectory(prefix="raftmq-test-"))
         self.servers = []
+        self.failures_before = len(servers.failed_tests)
         self.stack.callback(servers.check, self.servers)  # After they end, before their logs go.
         self.hosts_file = Path(self.directory, "hosts")
         self.credentials = ""
@@ -154,6 +155,7 @@ class Network:
         return self
 
     def __exit__(self, failed, *_):
+        failed = failed or len(servers.failed_tests) > self.failures_before  # As in a fixture.
         for log in sorted(Path(self.directory).glob("*.log")) if failed else []:
             print(f"--- {log.name}", *log.read_text(errors="replace").splitlines()[-15:],
                   sep="\n  ")
