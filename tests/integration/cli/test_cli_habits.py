@@ -97,6 +97,12 @@ class Habits(unittest.TestCase):
         self.run_cli(f"txn commit {sent['transaction']}")
         wait_for("the commit", lambda: self.bodies("Pay") == ["yes", "later"])
 
+    def test_a_repeated_option_does_not_replace_the_first(self):
+        for line in ("topic delete Orders -b broker-a -b broker-b",
+                     "quota set --user app --user other messagesIn=5"):
+            self.assertIn("takes one value", self.run_cli(line, USAGE)[1])
+        self.assertIn("the last one counts", self.run_cli("txn list -m 5 -m 6 -o json")[1])
+
     def test_lines_end_as_in_any_editor(self):
         self.cluster.create_topic("Lines", 1)
         inputs = (b"a\nb\n", b"a\rb\r", b"a\r\n\r\nb", b"\xef\xbb\xbfa\r\nb\r\n")

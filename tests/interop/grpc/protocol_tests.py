@@ -401,7 +401,7 @@ class Rpcs(unittest.TestCase):
         # Sooner than the 30 seconds for which it was received.
         self.assertEqual(len(self.two.receive(20)), 1)
 
-    def test_400_clients_may_connect_at_once(self):
+    def test_hundreds_of_clients_may_connect_at_once(self):
         clients = [Http2(self.cluster.endpoints(1), self.one) for _ in range(400)]
         for client in clients:
             self.addCleanup(client.socket.close)
@@ -582,7 +582,7 @@ class Operation(unittest.TestCase):
 class BusyClient(unittest.TestCase):
     """Its node follows, and the leader changes under its requests."""
 
-    GROUP, RUNTIME_INFO, BATCH = "broker-a", 28, 64
+    GROUP, BATCH = "broker-a", 64
 
     def setUp(self):
         self.cluster = self.enterContext(Cluster(3, 1, secured=True, grpc=True, settings={
@@ -613,7 +613,7 @@ class BusyClient(unittest.TestCase):
 
     def forwarded(self, node):
         with self.cluster.connect(self.GROUP, node) as connection:
-            table = json.loads(connection.invoke(self.RUNTIME_INFO, {}).body)["table"]
+            table = json.loads(connection.invoke(Request.GET_BROKER_RUNTIME_INFO).body)["table"]
         return int(table["raftmqForwarded"])
 
     def check(self, fault, repair):

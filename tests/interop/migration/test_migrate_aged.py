@@ -1,9 +1,8 @@
 """Migration from an Apache broker with a past: reused message objects, retries, removed queues, and
 topics that were made anew or have expired. Transactions keep Apache's batch interval of 3 s.
 
-Aged shares one broker, which its last test retires. All tests are long-only. The short form has
-their cases in unit/broker/mirror, and in integration/migration/test_migrate_sources.py and
-test_migrate_target.py.
+All tests are long-only. The short form has their cases in unit/broker/mirror, and in
+integration/migration/test_migrate_sources.py and test_migrate_target.py.
 """
 
 import json
@@ -168,8 +167,7 @@ class Case(unittest.TestCase):
         return new
 
 
-@pytest.mark.long
-class Aged(Case):
+class OneSource(Case):
     @classmethod
     def setUpClass(cls):
         require("5.5.0")
@@ -177,7 +175,10 @@ class Aged(Case):
         cls.source.launch()
         cls.addClassCleanup(cls.source.__exit__, None)
 
-    def test_1_users_in_both_directions(self):
+
+@pytest.mark.long
+class Aged(OneSource):
+    def test_users_in_both_directions(self):
         self.source.add_user("nobody")
         self.manual.run("metadata raftmq --yes")
         self.assertIn("nobody", self.cluster.cli("user", "list"))
@@ -191,7 +192,7 @@ class Aged(Case):
             self.assertEqual(send(careful, "Guarded", 0, "k", expect=None).code,
                              Response.NO_PERMISSION)
 
-    def test_2_an_abort_keeps_each_outcome(self):
+    def test_an_abort_keeps_each_outcome(self):
         self.source.create_topic("Paid", 1)
         payer = Payer(self.source)
         self.manual.run(f"start -b {GROUP}")
@@ -217,7 +218,7 @@ class Aged(Case):
         finally:
             self.assertEqual(len(unmarked()), 0, f"of {len(payer.committed)} commits")
 
-    def test_3_unfence_without_raftmq(self):
+    def test_unfence_without_raftmq(self):
         settings = self.source.config(GROUP)
         self.begin_cut_over()
         self.stop_under_the_fence()
@@ -235,7 +236,7 @@ class Aged(Case):
         self.mirror.wait_end("copying")
         self.assertEqual(self.source.config(GROUP), settings)
 
-    def test_3_unfence_marks_a_commit_that_the_fence_overtook(self):
+    def test_unfence_marks_a_commit_that_the_fence_overtook(self):
         """A fence that leaves the batch interval alone overtakes seconds of commits."""
         source, never = self.source, 4102444800000
         self.addCleanup(source.configure, GROUP, transactionTimeOut=2345, brokerRole="SYNC_MASTER")
@@ -266,7 +267,7 @@ class Aged(Case):
     def check_alarm(self):
         wait_for("the alarm", lambda: "Remade" in str(self.manual.rows("status")[0]["problems"]))
 
-    def test_4_a_topic_that_is_made_anew(self):
+    def test_a_topic_that_is_made_anew(self):
         self.make_anew(20)
         self.manual.run("start")
         with self.cluster.connect(GROUP) as new:
@@ -288,7 +289,7 @@ class Aged(Case):
                      lambda: pull(new, "Remade", 0, 49, group="TOOLS_CONSUMER").code == 0)
             self.assertEqual(essence(new, "Remade", 0), essence(self.old, "Remade", 0))
 
-    def test_5_a_group_that_is_made_anew(self):
+    def test_a_group_that_is_made_anew(self):
         self.source.create_topic("Read", 1)
         self.source.create_group("Anew")
         send(self.old, "Read", 0, "unread")
@@ -306,7 +307,12 @@ class Aged(Case):
         self.cluster.cli("group", "delete", "-b", GROUP, "Anew")
         self.assertIsNone(offset_of(new, "Anew", "Read", 0))
 
-    def test_6_the_cut_over(self):
+
+@pytest.mark.long
+class Retired(OneSource):
+    """No other test can use a source after its cut-over."""
+
+    def test_the_cut_over(self):
         self.old.invoke(Request.AUTH_CREATE_USER, {"username": "boss"},
                         {"username": "boss", "password": secret_of("boss"), "userType": "Super"})
         halves = self.age()
@@ -376,12 +382,12 @@ class Expired(Case):
              "deleteWhen": ";".join(f"{hour:02}" for hour in range(24))}
 
     @pytest.mark.long
-    def test_4_9(self):
+    def test_version_4_9(self):
         require("4.9.4")
         self.migrate(OldMaster(settings={**self.SMALL, "brokerRole": "ASYNC_MASTER"}))
 
     @pytest.mark.long
-    def test_5_5(self):
+    def test_version_5_5(self):
         require("5.5.0")
         self.migrate(Masters((GROUP,), settings=self.SMALL))
 
