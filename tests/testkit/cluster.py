@@ -52,7 +52,8 @@ class Cluster(SecuredPart, HttpPart, RecordPart, processes.Cluster):
     def __init__(self, nodes=3, groups=3, nameservers=1, settings=None, spare_groups=0, *,
                  secured=False, http=False, grpc=False, disk_faults=False, conf=None, launcher=(),
                  port_step=1):
-        super().__init__(nodes, groups, nameservers, settings, spare_groups)
+        # A copy, because tests change the settings, and many pass a constant that others use too.
+        super().__init__(nodes, groups, nameservers, dict(settings or {}), spare_groups)
         self.secured = secured
         self.launcher = launcher
         self.port_step = port_step

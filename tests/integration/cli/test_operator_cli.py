@@ -237,6 +237,7 @@ class Operator(unittest.TestCase):
 
     def test_a_rolling_restart(self):
         cluster = self.cluster
+        self.addCleanup(cluster.wait_ready)
         restarted = []
         path = os.path.join(cluster.directory, "supervisor")
         supervisor = self.enterContext(socket.socket(socket.AF_UNIX))

@@ -119,15 +119,16 @@ class Values(unittest.TestCase):
                           ("Topic:U", "Allow", ["Pub"]), ("Topic:U", "Deny", ["Sub"])])
 
     def test_a_quota_for_an_unknown_name_gets_a_warning(self):
+        self.admin("topic create Capped -q1")
         for subject in ("--user", "--topic", "--group"):
             for more in (" --dry-run", ""):
                 self.assertIn("there is no",
                               self.admin(f"quota set {subject} Typo bytesOut=10MB{more}"))
-        planned = self.json("quota set --topic T bytesIn=10MB --dry-run")
+        planned = self.json("quota set --topic Capped bytesIn=10MB --dry-run")
         self.assertEqual([row["value"] for row in planned], [10 << 20])
-        self.admin("quota get --topic T", 3)
-        self.assertEqual(self.json("quota set --topic T bytesIn=10MB"), planned)
-        self.assertNotIn("warning", self.admin("quota set --topic T bytesIn=1GB"))
+        self.admin("quota get --topic Capped", 3)
+        self.assertEqual(self.json("quota set --topic Capped bytesIn=10MB"), planned)
+        self.assertNotIn("warning", self.admin("quota set --topic Capped bytesIn=1GB"))
 
     def test_the_environment_names_the_user_before_a_profile_does(self):
         self.cluster.add_user("lesser", "Pub", "Topic:T")

@@ -27,7 +27,7 @@ def reasons(cluster, node):
     return [election["reason"] for election in cluster.status(node, "broker-a")["elections"]]
 
 
-class OneNode(unittest.TestCase):
+class OnOneNode(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = Cluster(nodes=1, groups=2, http=True, settings={
@@ -37,6 +37,8 @@ class OneNode(unittest.TestCase):
         cls.cluster.wait_ready()
         cls.cluster.create_topic("T")
 
+
+class OneNode(OnOneNode):
     def raw(self):
         return self.enterContext(
             socket.create_connection(("127.0.0.1", self.cluster.http_ports[1]), 30))
@@ -119,40 +121,6 @@ class OneNode(unittest.TestCase):
             response = self.cluster.http(1, "/api/v1/topic/create", "POST", body,
                                          {"Content-Type": "application/json"})
             self.assertEqual(response.status, 400)
-
-    def test_odd_values_do_not_harm_the_node(self):
-        """The commands were written for a process of their own, and here they run in a broker."""
-        reads = {
-            "cluster/status": "broker", "txn/list": "state producer-group broker max",
-            "message/trace": "topic key", "topic/usage": "topic", "cluster/record": "via",
-            "acl/list": "user", "user/list": "broker", "config/list": "broker",
-            "txn/show": "id", "topic/list": "all filter sort", "topic/describe": "topic",
-            "message/tail": "topic last time offset broker queue max", "group/list": "all",
-            "message/query": "topic key since unique", "group/describe": "group",
-            "migrate/status": "broker",
-            "quota/list": "broker", "message/delayed": "topic time broker max",
-            "topic/lite": "topic broker group after max",
-            "dlq/list": "broker", "dlq/show": "group letter broker topic key all max"}
-        actions = {
-            "leader/transfer": "broker member temporary undo",
-            "node/drain": "node undo", "txn/commit": "id force",
-            "topic/create": "topic queues broker perm order attributes",
-            "offset/reset": "group topic time earliest latest offset queue broker",
-            "txn/resolve": "action state key before",
-            "message/send": "topic body tag keys property",
-            "acl/grant": "user actions resource source", "quota/set": "limit topic",
-            "config/set": "key value", "group/create": "group attributes",
-            "dlq/replay": "group letter broker topic key all max"}
-        usual = {"topic": "T", "group": "odd", "key": "k", "time": "1", "broker": "broker-a",
-                 "action": "recheck", "body": "b", "user": "odd", "actions": "Get",
-                 "resource": "*", "limit": "delays=99", "value": "1"}
-        for endpoint, text in {**reads, **actions}.items():
-            names = text.split()
-            request = self.cluster.post if endpoint in actions else self.cluster.get
-            for name in names:
-                for value in ("", "é%s:" * 200, str(2**63 - 1)):
-                    given = {key: usual[key] for key in names if key in usual} | {name: value}
-                    self.assertIsInstance(request(endpoint, None, **given), dict)
 
     def test_other_sites_cannot_act_or_read(self):
         for status, headers in ((403, {"Origin": "http://other.example"}),
@@ -238,6 +206,44 @@ class OneNode(unittest.TestCase):
                                   capture_output=True, timeout=30, check=False)
             self.assertEqual(done.returncode, 1)
             self.assertIn(setting[:7], done.stderr)
+
+
+class OddValues(OnOneNode):
+    """Some of its requests succeed, and leave messages and settings that no other test expects."""
+
+    def test_odd_values_do_not_harm_the_node(self):
+        """The commands were written for a process of their own, and here they run in a broker."""
+        reads = {
+            "cluster/status": "broker", "txn/list": "state producer-group broker max",
+            "message/trace": "topic key", "topic/usage": "topic", "cluster/record": "via",
+            "acl/list": "user", "user/list": "broker", "config/list": "broker",
+            "txn/show": "id", "topic/list": "all filter sort", "topic/describe": "topic",
+            "message/tail": "topic last time offset broker queue max", "group/list": "all",
+            "message/query": "topic key since unique", "group/describe": "group",
+            "migrate/status": "broker",
+            "quota/list": "broker", "message/delayed": "topic time broker max",
+            "topic/lite": "topic broker group after max",
+            "dlq/list": "broker", "dlq/show": "group letter broker topic key all max"}
+        actions = {
+            "leader/transfer": "broker member temporary undo",
+            "node/drain": "node undo", "txn/commit": "id force",
+            "topic/create": "topic queues broker perm order attributes",
+            "offset/reset": "group topic time earliest latest offset queue broker",
+            "txn/resolve": "action state key before",
+            "message/send": "topic body tag keys property",
+            "acl/grant": "user actions resource source", "quota/set": "limit topic",
+            "config/set": "key value", "group/create": "group attributes",
+            "dlq/replay": "group letter broker topic key all max"}
+        usual = {"topic": "T", "group": "odd", "key": "k", "time": "1", "broker": "broker-a",
+                 "action": "recheck", "body": "b", "user": "odd", "actions": "Get",
+                 "resource": "*", "limit": "delays=99", "value": "1"}
+        for endpoint, text in {**reads, **actions}.items():
+            names = text.split()
+            request = self.cluster.post if endpoint in actions else self.cluster.get
+            for name in names:
+                for value in ("", "é%s:" * 200, str(2**63 - 1)):
+                    given = {key: usual[key] for key in names if key in usual} | {name: value}
+                    self.assertIsInstance(request(endpoint, None, **given), dict)
 
 
 class AccessControl(unittest.TestCase):
@@ -350,7 +356,7 @@ class Faults(unittest.TestCase):
             cluster.disks[1].hold_syncs = True
             try:
                 with cluster.connect("broker-a", 1) as broker:
-                    broker.oneway(310, send_fields("T", 0, {}), b"body")
+                    broker.oneway(Request.SEND_MESSAGE_V2, send_fields("T", 0, {}), b"body")
                     cluster.wait_readiness(1, 503, "disk hangs")
                 cluster.wait_metric("raftmq_disk_hangs", 1, member=1)
                 self.assertEqual(cluster.http(1, "/healthz").status, 200)

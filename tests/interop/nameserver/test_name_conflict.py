@@ -31,6 +31,6 @@ class NameConflict(unittest.TestCase):
             wait_for("the other group", lambda: cluster.address(1, "broker-b") in listing(apache))
             cluster.stop(1)
             self.assertIn(holder, listing(apache))
-            settings["takeOverRouteFrom"] = holder
+            cluster.settings["takeOverRouteFrom"] = holder
             cluster.start(1)
             wait_for("the route", lambda: f'0:"{ours}"' in listing(apache))
