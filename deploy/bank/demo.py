@@ -25,9 +25,9 @@ TOPIC = "Payments"
 TTY = sys.stdout.isatty()
 
 
-def free_runs(lengths):
-    """First ports of runs of consecutive free ports."""
-    found, port = [], 15000 + os.getpid() % 10000
+def free_runs(port, lengths):
+    """First ports of runs of consecutive free ports, from `port` upwards."""
+    found = []
     for length in lengths:
         while not all(is_free(port + i) for i in range(length)):
             port += 1
@@ -59,7 +59,7 @@ class Demo:
         self.patience = ["--timeout", "400"] if options.chaos else []
         self.chaos = None
         self.started = time.monotonic()
-        self.nameserver, *self.ports = free_runs([1, 10, 10, 10])
+        self.nameserver, *self.ports = free_runs(options.port, [1, 10, 10, 10])
         self.namesrv = f"127.0.0.1:{self.nameserver}"
 
     # --- Processes
@@ -349,6 +349,8 @@ def main():
                         help="a random fault every few seconds, for about so long (60), with a "
                              "live view of leaders, terms and pending transactions")
     parser.add_argument("--seed", type=int, default=0, help="of the chaos; else the time")
+    parser.add_argument("--port", type=int, default=15000 + os.getpid() % 10000,
+                        help="the servers take free ports from this one upwards")
     parser.add_argument("--keep", action="store_true", help="keep data and logs")
     options = parser.parse_args()
     if options.chaos:

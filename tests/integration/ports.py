@@ -7,6 +7,9 @@ from tests.testkit.lane import LANES, lane
 
 PORTS_IN_LANE = 20000 // LANES
 VIP_DISTANCE = 2  # A broker also listens this far below its client port.
+# Clusters from `cluster init` have these in every lane, each on its own loopback addresses. Apache's
+# servers listen on all addresses, and would take them away.
+DEFAULT_RAFT_PORTS = range(20900, 21100)
 _next_run = os.getpid() * 131 % PORTS_IN_LANE
 
 
@@ -28,6 +31,8 @@ def port_run(length):
 
 
 def _is_free(port):
+    if port in DEFAULT_RAFT_PORTS:
+        return False
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:

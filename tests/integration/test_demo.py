@@ -6,6 +6,7 @@ import sys
 import unittest
 
 from tests.integration.cluster import BINARIES
+from tests.integration.ports import port_run
 
 DEMO = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "deploy", "bank",
                     "demo.py")
@@ -13,6 +14,7 @@ DEMO = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "dep
 
 class Demo(unittest.TestCase):
     def run_demo(self, *options):
+        options += "--port", str(port_run(200))  # It skips ports that were closed just now.
         done = subprocess.run([sys.executable, DEMO, "--bin", BINARIES, *options],
                               capture_output=True, text=True, check=False, timeout=240)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)

@@ -50,7 +50,8 @@ class Machine:
             process = network.stack.enter_context(subprocess.Popen(
                 [*host.prefix, "systemd-nspawn", "--boot", "--register=no", "--keep-unit",
                  "--capability=CAP_NET_ADMIN",  # For keepalived, in the host's own namespace.
-                 "--resolv-conf=off", "--link-journal=no", f"--machine={host.name}",
+                 "--resolv-conf=off", "--link-journal=no", f"--hostname={host.name}",
+                 f"--machine={host.name}-{host.pid}",  # It names a folder in the real /run.
                  f"--directory={self.root}"], stdin=subprocess.DEVNULL, stdout=log, stderr=log))
         network.stack.callback(process.terminate)
         self.prefix = ["nsenter", "--all", "--root", "--wd", "--target", wait_for(
