@@ -231,8 +231,7 @@ class Disaster(unittest.TestCase):
         self.assertEqual(self.orders("orders"), orders)
         with cluster.connect("broker-c") as connection:
             self.assertEqual(call(connection, Request.QUERY_CONSUMER_OFFSET, consumerGroup="G",
-                                  topic="orders",
-                                  queueId=0).fields["offset"], "1")
+                                  topic="orders", queueId=0).fields["offset"], "1")
             connection.send(send_fields("orders", 0, {}), b"new")
 
         wait_archived(cluster)

@@ -164,7 +164,6 @@ class Present(Searches, unittest.TestCase):
             for n in range(2):
                 send(connection, "L", UNIQ_KEY=f"L{n}", **{"__LITE_TOPIC": "chat"})
             call(connection, Request.RAFTMQ_LITE_POP, maxMsgNums=1, invisibleTime=60000,
-                 pollTime=5000,
-                 bornTime=int(time.time() * 1000), **names)
+                 pollTime=5000, bornTime=int(time.time() * 1000), **names)
             self.assertEqual([self.states("L", f"L{n}") for n in range(2)],
                              [{"Lite": "in flight"}, {"Lite": "unread"}])

@@ -130,14 +130,14 @@ class MirrorLog(unittest.TestCase):
         self.cluster.wait_applied()
         for node in self.cluster.nodes:
             with self.cluster.connect(GROUP, node) as client:
-                for name, fields in (
+                for code, fields in (
                         (Request.SEND_MESSAGE_V2, send_fields("T", 0, {})),
                         (Request.END_TRANSACTION, decision(1, 1)),
                         (Request.UPDATE_CONSUMER_OFFSET, {"topic": "T", "consumerGroup": "G"}),
                         (Request.DELETE_TOPIC_IN_BROKER, {"topic": "T"})):
-                    response = client.invoke(name, fields, b"x",
+                    response = client.invoke(code, fields, b"x",
                                              expect=Response.SERVICE_NOT_AVAILABLE)
-                    self.assertEqual(response.fields["status"], MIRRORING, name)
+                    self.assertEqual(response.fields["status"], MIRRORING, code)
         self.assertEqual(route_of(self.source, GROUP), {"0": self.source.address(1, GROUP)})
         # Operators find the group at its own nameserver, and clients do not.
         self.cluster.wait_ready()

@@ -89,8 +89,7 @@ class Effects(OneCluster):
         # OpenMessaging Benchmark creates its topic at every address, also the followers'.
         for connection in (self.follower, self.leader):
             call(connection, Request.UPDATE_AND_CREATE_TOPIC, topic="Batched", readQueueNums=1,
-                 writeQueueNums=1,
-                 attributes="+queue.type=BatchCQ")
+                 writeQueueNums=1, attributes="+queue.type=BatchCQ")
         self.assertIn(b'"queue.type":"BatchCQ"',
                       call(self.leader, Request.GET_TOPIC_CONFIG, topic="Batched").body)
         bodies = [b"a", b"b", b"c"]

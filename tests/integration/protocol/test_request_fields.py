@@ -73,8 +73,7 @@ class RequestFields(OneCluster):
     def test_a_queue_query_shows_the_subscription_of_its_consumer_group(self):
         def query(group):
             return json.loads(call(self.broker, Request.QUERY_CONSUME_QUEUE, topic="T", queueId=0,
-                                   index=0, count=1,
-                                   consumerGroup=group).body)
+                                   index=0, count=1, consumerGroup=group).body)
 
         heartbeat(self.broker, "Reader", "T", "a || b")
         self.assertEqual(query("Reader").get("subscriptionData", {}).get("subString"), "a || b")

@@ -69,10 +69,11 @@ class Quotas(unittest.TestCase):
                                                  "to": "9", "dryRun": "true"}),
                 (Request.RAFTMQ_CLUSTER_SPREAD, {"kind": "topic", "name": "Gone", "to": "broker-z",
                                                  "delete": "false"})):
-            with self.subTest(request):
+            with self.subTest(request.name):
                 admin.invoke(request, fields, expect=None)
                 targets = " ".join(f'{name}="{value}"' for name, value in fields.items())
-                self.assertRegex(self.cluster.log(node), rf"request={request} code=\d+ {targets}")
+                self.assertRegex(self.cluster.log(node),
+                                 rf"request={request.name} code=\d+ {targets}")
 
     def test_the_record_spreads_a_change_at_one_broker_group(self):
         for limits, brokers in (("delays=7", [3]), ("*", [])):

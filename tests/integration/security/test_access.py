@@ -130,7 +130,8 @@ class Access(unittest.TestCase):
                     given = fields | ({"topic": "Tx"} if expected.get(name) == {"admin"} else {})
                     responses = {
                         role: connection.invoke(
-                            name, {} if expected.get(name) == USERS and name.startswith("RAFTMQ")
+                            Request[name],
+                            {} if expected.get(name) == USERS and name.startswith("RAFTMQ")
                             else given, BODY, expect=None)
                         for role, connection in connections.items()}
                     if name in expected:
@@ -174,9 +175,10 @@ class Access(unittest.TestCase):
             user = self.connect("other_topic", node)
             user.invoke(Request.HEART_BEAT, {},
                         {"clientID": "own", "consumerDataSet": [{"groupName": "G"}]})
-            for name in ("SEND_MESSAGE_V2", "VIEW_MESSAGE_BY_ID", "CONSUMER_SEND_MSG_BACK",
-                         "END_TRANSACTION", "CONSUME_MESSAGE_DIRECTLY"):
-                self.assertFalse(user.allowed(name, fields, b"x"), name)
+            for code in (Request.SEND_MESSAGE_V2, Request.VIEW_MESSAGE_BY_ID,
+                         Request.CONSUMER_SEND_MSG_BACK, Request.END_TRANSACTION,
+                         Request.CONSUME_MESSAGE_DIRECTLY):
+                self.assertFalse(user.allowed(code, fields, b"x"), code.name)
             self.assertFalse(user.allowed(Request.SEND_MESSAGE_V2,
                                           send_fields("%RETRY%Other", 0, {}, "G"), b"x"))
             self.assertTrue(user.allowed(Request.SEND_MESSAGE_V2, send_fields("%RETRY%G", 0, {}),
@@ -223,10 +225,11 @@ class Access(unittest.TestCase):
                 "invisibleTime": "60000", "pollTime": "30000", "initMode": "1",
                 "bornTime": str(int(time.time() * 1000))}
             waiting = []
-            for node, name in ((self.leader, "PULL_MESSAGE"), (self.follower, "PULL_MESSAGE"),
-                               (self.leader, "POP_MESSAGE")):
+            for node, code in ((self.leader, Request.PULL_MESSAGE),
+                               (self.follower, Request.PULL_MESSAGE),
+                               (self.leader, Request.POP_MESSAGE)):
                 connection = self.connect(user, node)
-                connection.send_raw(encode(Request[name], connection.sign(poll), opaque=1000))
+                connection.send_raw(encode(code, connection.sign(poll), opaque=1000))
                 connection.invoke(Request.GET_MAX_OFFSET, queue)
                 waiting.append(connection)
             self.cluster.cli(*revoke)
@@ -243,10 +246,10 @@ class Access(unittest.TestCase):
             self.assertNotIn(b"secret-of", operator.invoke(Request.AUTH_LIST_USER).body)
             self.assertIn(b"secret-of-reader",
                           self.connect("admin", node).invoke(Request.AUTH_LIST_USER).body)
-            for name in ("AUTH_UPDATE_USER", "RAFTMQ_PUT_USER"):
-                self.assertFalse(operator.allowed(name, {"username": "admin"}, {"password": "x"}))
+            for code in (Request.AUTH_UPDATE_USER, Request.RAFTMQ_PUT_USER):
+                self.assertFalse(operator.allowed(code, {"username": "admin"}, {"password": "x"}))
                 self.assertFalse(
-                    operator.allowed(name, {"username": "operator"}, {"userType": "super"}))
+                    operator.allowed(code, {"username": "operator"}, {"userType": "super"}))
 
     def test_source_addresses_bind_a_proxy_and_its_client(self):
         self.cluster.add_user("local")
@@ -323,7 +326,7 @@ class SeveralGroups(unittest.TestCase):
             cluster.start(1)
             cluster.start(2)
             wait_routed()
-            question = ("RAFTMQ_AUTHORIZE", {"action": "Pub", "topic": "T"})
+            question = (Request.RAFTMQ_AUTHORIZE, {"action": "Pub", "topic": "T"})
             with Signed(cluster.address(2, "broker-b"), "app") as app:
                 self.assertFalse(app.allowed(*question))
             cluster.cli(*create)

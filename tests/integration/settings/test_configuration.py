@@ -194,8 +194,7 @@ class Running(unittest.TestCase):
         settings = {"maxMessageSize": "8MiB", "featureLevelMax": 1}
         with Cluster(1, 1, settings=settings) as cluster, cluster.connect("broker-a") as connection:
             frame = connection.invoke(Request.SEND_MESSAGE_V2, send_fields("T", 0, {}),
-                                      bytes(5 * MIB),
-                                      expect=Response.MESSAGE_ILLEGAL)
+                                      bytes(5 * MIB), expect=Response.MESSAGE_ILLEGAL)
             self.assertIn("feature level 2", frame.remark)
 
     def test_a_read_only_broker_says_so_in_routes_and_rejects_sends(self):

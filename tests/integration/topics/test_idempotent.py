@@ -180,8 +180,7 @@ class Idempotent(Producing):
         with self.connect(A) as connection:
             wait_for("the quota", lambda: f"user limited on {C}" in str(connection.invoke(
                 Request.SEND_MESSAGE_V2, send_fields(self.topic, 0, {KEY: str(now()), **HOUR}),
-                b"x",
-                expect=None).remark))
+                b"x", expect=None).remark))
         self.topic = "Foreign"
         self.create(homes=("--homes", C))
         self.keyed(A, "k", expect=Response.NO_PERMISSION)

@@ -52,11 +52,9 @@ class Lmq(unittest.TestCase):
                 connection.send(send_fields("Mqtt", 0, {DISPATCH: names, "TAGS": tag}),
                                 body.encode())
             call(connection, Request.QUERY_CONSUMER_OFFSET, expect=Response.QUERY_NOT_FOUND,
-                 topic=all_of, queueId=0,
-                 consumerGroup=READER, setZeroIfNotFound="false")
+                 topic=all_of, queueId=0, consumerGroup=READER, setZeroIfNotFound="false")
             call(connection, Request.UPDATE_CONSUMER_OFFSET, topic=all_of, queueId=0,
-                 consumerGroup=READER,
-                 commitOffset=1)
+                 consumerGroup=READER, commitOffset=1)
         leader = cluster.wait_leader(A)
         cluster.kill(leader)
         self.addCleanup(cluster.wait_ready)
@@ -192,8 +190,7 @@ class Lmq(unittest.TestCase):
                           *[{"TIMER_DELAY_SEC": "9000"}] * 6):
                 connection.send(send_fields("Counted", 0, pairs), b"x")
             call(connection, Request.RAFTMQ_LITE_SYNC, b"a,b,unborn", topic="Counted",
-                 consumerGroup="Counter",
-                 clientId="client", action=0)
+                 consumerGroup="Counter", clientId="client", action=0)
         wait_counts(lite_topics=4, lite_messages=5, lite_subscriptions=3, delayed_messages=6)
         cluster.cli("topic", "delete", "Counted")
         wait_counts(lite_topics=0, lite_messages=0, lite_subscriptions=0, delayed_messages=0)

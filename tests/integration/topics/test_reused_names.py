@@ -383,4 +383,5 @@ class DefaultCluster(unittest.TestCase):
         cluster.start(2)
         joined = [first_response(address, read, user).code for user in ("former", "recent")]
         cluster.wait_well()
-        self.assertEqual((alone, joined), ([14, 14], [Response.NO_PERMISSION, 19]))
+        self.assertEqual(alone, [Response.SERVICE_NOT_AVAILABLE] * 2)
+        self.assertEqual(joined, [Response.NO_PERMISSION, Response.PULL_NOT_FOUND])

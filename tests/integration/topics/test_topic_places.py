@@ -53,8 +53,7 @@ class Places:
                 if frame.code == 0:
                     found.update(message.body for message in messages(frame.body))
                     call(connection, Request.UPDATE_CONSUMER_OFFSET, expect=None, consumerGroup="G",
-                         topic=topic,
-                         queueId=queue, commitOffset=frame.fields["nextBeginOffset"])
+                         topic=topic, queueId=queue, commitOffset=frame.fields["nextBeginOffset"])
         return found
 
     def fill(self, topic, broker, queues):
@@ -167,8 +166,7 @@ class Secured(Places, unittest.TestCase):
             connection.invoke(Request.SEND_MESSAGE_V2, send_fields("Urgent", 1, {PRIORITY: "high"}),
                               b"x", expect=Response.MESSAGE_ILLEGAL)
             frame = call(connection, Request.POP_MESSAGE, consumerGroup="G", topic="Urgent",
-                         queueId=-1,
-                         maxMsgNums=32, invisibleTime=60000, pollTime=0, initMode=0)
+                         queueId=-1, maxMsgNums=32, invisibleTime=60000, pollTime=0, initMode=0)
         self.assertEqual([m.body for m in messages(frame.body)], [b"3", b"99", b"2", b"1", b"0"])
 
     def test_a_topic_is_deleted_in_one_broker_group(self):

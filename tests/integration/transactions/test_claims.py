@@ -22,7 +22,7 @@ from tests.testkit.clusters.separate_groups import (
     shown,
     wait_claims_enabled,
 )
-from tests.testkit.codes import Request
+from tests.testkit.codes import Request, Response
 from tests.testkit.tier import by_tier
 
 A, B = "broker-a", "broker-b"
@@ -168,7 +168,7 @@ class ForeignBrokers(unittest.TestCase):
             wait_for("the delivery", lambda: shown(cluster, A, half)["state"] == "committed")
 
     def test_one_that_denies_everything_abstains(self):
-        self.delivers_beside(lambda code: 16)
+        self.delivers_beside(lambda code: Response.NO_PERMISSION)
 
     def test_one_that_ignores_unknown_requests_abstains(self):
         self.delivers_beside(lambda code: 0 if code < 7000 else None)

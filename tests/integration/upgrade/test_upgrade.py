@@ -232,8 +232,7 @@ class FromSecondRelease(Upgrade, unittest.TestCase):
         def release(message):
             with Signed(cluster.address(2, "broker-a"), "reader") as follower:
                 call(follower, Request.CHANGE_MESSAGE_INVISIBLETIME, invisibleTime=0,
-                     undelivered=True,
-                     **message.receipt)
+                     undelivered=True, **message.receipt)
 
         def take(group, **fields):
             with connect() as reader:

@@ -83,7 +83,6 @@ class OrdinaryConsumers(unittest.TestCase):
         connection, sent = self.send("broker-a", "Steps", 0, "step")
         wait_for("the message", lambda: client("received") == "InOrder:step", 60)
         call(connection, Request.CONSUMER_SEND_MSG_BACK,
-             offset=message_position(sent.fields["msgId"]), group="InOrder",
-             delayLevel=-1)
+             offset=message_position(sent.fields["msgId"]), group="InOrder", delayLevel=-1)
         self.cluster.cli("dlq", "replay", "InOrder", "--all")
         wait_for("its replay", lambda: client("received") == "InOrder:step InOrder:step", 60)

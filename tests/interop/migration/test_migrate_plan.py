@@ -24,7 +24,7 @@ from tests.testkit.codes import Request
 
 BLOCKERS, WARNINGS = 1, 5
 QUIET = {"transactionCheckInterval": 3600000, "messageDelayLevel": "1s 1h"}
-# Apache's broker reads the responses to 43 and 45 with these classes.
+# Apache's broker reads the tables of consumer and delay offsets with these classes.
 DECODE = """
 import java.nio.file.*;
 import org.apache.rocketmq.broker.schedule.DelayOffsetSerializeWrapper;
@@ -163,15 +163,17 @@ class SecuredMasters(Case):
 
     def test_apache_decodes_raftmqs_offset_tables(self):
         self.cluster.create_topic("Orders", queues=2)
-        files = [Path(self.cluster.directory, name) for name in ("Decode.java", "43", "45")]
+        files = [Path(self.cluster.directory, name)
+                 for name in ("Decode.java", "offsets", "delays")]
         files[0].write_text(DECODE)
         with self.cluster.connect("other") as connection:
             connection.send(send_fields("Orders", 1, {}), b"x")
             connection.invoke(Request.UPDATE_CONSUMER_OFFSET,
                               {"consumerGroup": "G", "topic": "Orders", "queueId": "1",
                                "commitOffset": "1"})
-            for file in files[1:]:
-                file.write_bytes(connection.invoke(int(file.name)).body)
+            for file, code in ((files[1], Request.GET_ALL_CONSUMER_OFFSET),
+                               (files[2], Request.GET_ALL_DELAY_OFFSET)):
+                file.write_bytes(connection.invoke(code).body)
         printed = subprocess.check_output(
             ["java", *Masters.jvm_options, f"-Duser.home={self.cluster.directory}", "-cp",
              f"{jars('5.5.0')}/*", *files], text=True)

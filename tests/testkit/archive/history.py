@@ -67,8 +67,7 @@ class History:
             keyed = messages(call(connection, Request.QUERY_MESSAGE, topic="Audit", key="k9").body)
             self.assertEqual({message.body for message in keyed}, {body_of(9)})
             offset = int(call(connection, Request.SEARCH_OFFSET_BY_TIMESTAMP, topic="Audit",
-                              queueId=0,
-                              timestamp=found[20].store_ms).fields["offset"])
+                              queueId=0, timestamp=found[20].store_ms).fields["offset"])
             self.assertEqual(offset, [m.store_ms for m in found].index(found[20].store_ms))
 
     def fill_with_a_failover(self):

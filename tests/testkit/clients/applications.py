@@ -171,15 +171,13 @@ class Consumer(Application):
                 "consumerGroup": self.group, "clientId": self.client, "mqSet": [
                     {"topic": self.topic, "brokerName": broker, "queueId": queue}]}, expect=None)
         frame = call(connection, Request.PULL_MESSAGE, expect=None, **place, queueOffset=offset,
-                     sysFlag=0,
-                     maxMsgNums=speed or 1, subVersion=1, expressionType=self.kind)
+                     sysFlag=0, maxMsgNums=speed or 1, subVersion=1, expressionType=self.kind)
         if speed and frame.code in (Response.SUCCESS, Response.PULL_RETRY_IMMEDIATELY,
                                     Response.PULL_OFFSET_MOVED):
             self.offsets[broker, queue] = int(frame.fields["nextBeginOffset"])
         for message in messages(frame.body) if self.fails else ():
             call(connection, Request.CONSUMER_SEND_MSG_BACK, expect=None, offset=message.position,
-                 group=self.group,
-                 delayLevel=18, originTopic=self.topic)
+                 group=self.group, delayLevel=18, originTopic=self.topic)
         if self.commits:
             call(connection, Request.UPDATE_CONSUMER_OFFSET, expect=None, **place,
                  commitOffset=self.offsets[broker, queue])

@@ -22,10 +22,9 @@ class Running:
     def pull(self, connection):
         commits = self.model == "CLUSTERING"
         frame = call(connection, Request.PULL_MESSAGE, expect=None, consumerGroup=self.group,
-                     topic=self.topic,
-                     queueId=0, queueOffset=self.position, maxMsgNums=32, sysFlag=self.flags,
-                     commitOffset=self.position, suspendTimeoutMillis=1, subVersion=0,
-                     expressionType="TAG")
+                     topic=self.topic, queueId=0, queueOffset=self.position, maxMsgNums=32,
+                     sysFlag=self.flags, commitOffset=self.position, suspendTimeoutMillis=1,
+                     subVersion=0, expressionType="TAG")
         if frame.code == Response.SYSTEM_BUSY:
             return frame.code
         assert frame.code in (
@@ -60,8 +59,7 @@ class Running:
         self.follow_resets(connection)
         if self.model == "CLUSTERING":
             call(connection, Request.UPDATE_CONSUMER_OFFSET, consumerGroup=self.group,
-                 topic=self.topic, queueId=0,
-                 commitOffset=self.position, expect=None)
+                 topic=self.topic, queueId=0, commitOffset=self.position, expect=None)
         for _ in range(100):
             if self.pull_until_served(connection) == Response.PULL_NOT_FOUND:
                 return self.got[before:]

@@ -1,15 +1,15 @@
 """Half messages that are sent exactly once. Those of operations.py are retried, as by a client."""
 
 from tests.integration.remoting import message_position, send_fields
+from tests.testkit.codes import Request
 
 HALF = {"TRAN_MSG": "true", "PGROUP": "P"}
 
 
 def send_half(connection, key, topic="T"):
     """A half message; returns what END_TRANSACTION needs."""
-    frame = connection.invoke(
-        310, send_fields(topic, 0, {**HALF, "UNIQ_KEY": key}), key.encode()
-    )
+    frame = connection.invoke(Request.SEND_MESSAGE_V2,
+                              send_fields(topic, 0, {**HALF, "UNIQ_KEY": key}), key.encode())
     return {
         "producerGroup": "P",
         "tranStateTableOffset": frame.fields["queueOffset"],
@@ -19,4 +19,5 @@ def send_half(connection, key, topic="T"):
 
 
 def decide(connection, half, decision, expect=0):
-    return connection.invoke(37, {**half, "commitOrRollback": str(decision)}, expect=expect)
+    return connection.invoke(Request.END_TRANSACTION, {**half, "commitOrRollback": str(decision)},
+                             expect=expect)

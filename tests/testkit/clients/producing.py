@@ -48,8 +48,7 @@ class Producing(unittest.TestCase):
 
     def recall(self, group, sent, expect=0):
         return self.ask(group, Request.RECALL_MESSAGE,
-                        {"topic": self.topic, "recallHandle": sent["recallHandle"]},
-                        expect=expect)
+                        {"topic": self.topic, "recallHandle": sent["recallHandle"]}, expect=expect)
 
     def read(self, group):
         with self.connect(group) as connection:

@@ -4,6 +4,7 @@ import threading
 
 from tests.integration.remoting import RemotingError, send_fields
 from tests.testkit.cluster import wait_for
+from tests.testkit.codes import Request
 
 
 class Load:
@@ -24,7 +25,7 @@ class Load:
                     while not self.stopping.is_set():
                         number += 1
                         body = f"load-{number}-".encode().ljust(self.size, b".")
-                        connection.invoke(310, send_fields("Load", 0, {}), body)
+                        connection.invoke(Request.SEND_MESSAGE_V2, send_fields("Load", 0, {}), body)
                         self.sent.append(body)
             except (OSError, RemotingError):
                 continue  # Its leader went; what was not acknowledged does not count.

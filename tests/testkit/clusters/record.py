@@ -39,8 +39,7 @@ class RecordPart:
 
     def start_change(self, action, grace_ms=0, **fields):
         plan = self.ask(Request.RAFTMQ_CLUSTER_CHANGE, action=action, graceMs=grace_ms,
-                        confirm="true",
-                        **fields)
+                        confirm="true", **fields)
         assert plan["operation"], plan
         return plan["operation"]
 

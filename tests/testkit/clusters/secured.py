@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 
 from tests.integration.remoting import Connection
-from tests.testkit.codes import Request, Response
+from tests.testkit.codes import Response
 
 
 def secret_of(user):
@@ -49,7 +49,6 @@ class Signed(Connection):
     def invoke(self, code, fields=None, body=b"", expect=0):
         if isinstance(body, dict):
             body = json.dumps(body).encode()
-        code = Request[code] if isinstance(code, str) else code
         return super().invoke(code, self.sign(fields, body), body, expect)
 
     def allowed(self, code, fields=None, body=b""):

@@ -184,8 +184,7 @@ class Load(threading.Thread):
         self.received.update(message.body.decode() for message in messages(frame.body))
         self.offsets[broker] = int(frame.fields["nextBeginOffset"])
         call(connection, Request.UPDATE_CONSUMER_OFFSET, consumerGroup=self.group, topic=self.topic,
-             queueId=0,
-             commitOffset=self.offsets[broker])
+             queueId=0, commitOffset=self.offsets[broker])
 
     def turn(self, number):
         for queues in self.cluster.ask_nameserver(Request.GET_ROUTEINFO_BY_TOPIC,

@@ -62,20 +62,20 @@ class Engine:
         self.group = group
         self.id = None
 
-    def ask(self, name, fields=None, body=b"", expect=0):
+    def ask(self, code, fields=None, body=b"", expect=0):
         fields = {key: str(value) for key, value in (fields or {}).items()}
         fields |= {"rmqMirror": self.id} if self.id else {}
 
         def answered():
             try:
                 with self.cluster.connect(self.group) as connection:
-                    frame = connection.invoke(name, fields, body, expect=None)
+                    frame = connection.invoke(code, fields, body, expect=None)
             except OSError:
                 return None
             return None if frame.fields.get("status") in ("2", "3", "4", "30", "31") else frame
 
-        frame = wait_for(f"a response to {name}", answered)
-        assert expect is None or frame.code == expect, (name, frame.code, frame.remark)
+        frame = wait_for(f"a response to {code!r}", answered)
+        assert expect is None or frame.code == expect, (code, frame.code, frame.remark)
         return frame
 
     def control(self, action, body=b"", expect=0, **fields):
