@@ -93,16 +93,6 @@ def test_node_down_if_a_node_is_killed(site):
     site.start(3)
 
 
-@pytest.mark.long
-@stage("node-down", "node 2 (127.0.0.1) is down")
-def test_node_down_if_a_host_freezes(site):
-    site.processes["node-2"].send_signal(signal.SIGSTOP)
-    first = [row["code"] for row in of_status(site.cli)]
-    yield
-    site.processes["node-2"].send_signal(signal.SIGCONT)
-    assert set(first) <= {"node-down", "no-leader"}, first
-
-
 @stage("node-down", "no leader in broker-a, broker-b, broker-c", "node-down")
 def test_node_down_if_two_nodes_are_killed(site):
     site.kill(2)

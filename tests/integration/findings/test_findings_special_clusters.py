@@ -12,7 +12,7 @@ import pytest
 from tests.integration.ports import port_run
 from tests.integration.remoting import RemotingError, read_queue, send_fields
 from tests.testkit.archive.archives import DirectoryArchive
-from tests.testkit.cli.findings import of_doctor, wait_findings
+from tests.testkit.cli.findings import of_doctor, of_status, wait_findings
 from tests.testkit.cli.remedies import later, type_remedy, wait_gone
 from tests.testkit.cli.stages import stage_on_own_site
 from tests.testkit.clients.operations import call
@@ -181,6 +181,22 @@ def test_waiting_for_node_if_the_only_node_with_a_message_is_lost():
         lose_tail(site, b"x" * 20000)
         type_remedy(confirming(site, "--yes-lose-data"), (yield site), BROKER=A)
         yield ["node-down"]
+
+
+@pytest.mark.long
+@stage_on_own_site("node-down", "node 2 (127.0.0.1) is down")
+def test_node_down_if_a_host_freezes():
+    """The cluster must be new: after a restart of node 1, the first look has record-drift too."""
+    with Cluster(nameservers=2, secured=True) as site:
+        site.wait_ready()
+        site.wait_current()
+        wait_findings(lambda: of_doctor(site.cli))
+        site.processes["node-2"].send_signal(signal.SIGSTOP)
+        first = [row["code"] for row in of_status(site.cli)]
+        yield site
+        site.processes["node-2"].send_signal(signal.SIGCONT)
+        assert set(first) <= {"node-down", "no-leader"}, first
+        yield
 
 
 @pytest.mark.long
