@@ -16,7 +16,7 @@ if(RAFTMQ_SANITIZE)
   add_link_options(-fsanitize=${RAFTMQ_SANITIZE})
 endif()
 
-if(RAFTMQ_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
+if(RAFTMQ_SANITIZE OR CMAKE_BUILD_TYPE MATCHES "^(Debug|Coverage)$")
   # These builds link some three hundred test programs. What is deployed keeps the system's linker.
   find_program(RAFTMQ_MOLD mold) # Unlike a failed check, a failed search is repeated.
   if(RAFTMQ_MOLD)
@@ -97,6 +97,7 @@ function(raftmq_unit_test path)
   target_link_libraries(${target} PRIVATE ${ARG_LINK} cmocka)
   target_compile_definitions(${target} PRIVATE RAFTMQ_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
   set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  add_dependencies(unit_tests ${target})
   add_test(NAME unit/${path} COMMAND ${target} WORKING_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   set_tests_properties(unit/${path} PROPERTIES TIMEOUT 400)
 endfunction()

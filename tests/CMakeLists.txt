@@ -1,3 +1,5 @@
+add_custom_target(unit_tests) # Every program of raftmq_unit_test().
+
 # One line per module under test; a folder's tests are listed in its own file.
 include(unit/base/tests.cmake)
 include(unit/remoting/tests.cmake OPTIONAL)

@@ -54,6 +54,10 @@ function(raftmq_simulator name)
 endfunction()
 
 set(SIM_FAST_OPTIONS -O2 -g1 ${RAFTMQ_WARNINGS})
+if(CMAKE_BUILD_TYPE STREQUAL "Coverage")
+  # Branches add up with those of the unit tests only if neither copy of the product is optimised.
+  set(SIM_FAST_OPTIONS -fprofile-update=single ${RAFTMQ_WARNINGS})
+endif()
 file(GLOB_RECURSE SIM_PRODUCT_SOURCES CONFIGURE_DEPENDS
      ${CMAKE_SOURCE_DIR}/common/base/*.c ${CMAKE_SOURCE_DIR}/common/remoting/*.c
      ${CMAKE_SOURCE_DIR}/common/loops/*.c

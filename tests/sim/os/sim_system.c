@@ -166,7 +166,8 @@ enum status file_replace(const char *path, struct slice content)
 
 pid_t __wrap_getpid(void)
 {
-    return (pid_t)sim_process_current()->pid;
+    const struct sim_process *process = sim_process_current();
+    return process == NULL ? 0 : (pid_t)process->pid; // gcov asks as the simulator exits.
 }
 
 int __wrap_mkdir(const char *path, mode_t mode)
