@@ -26,6 +26,12 @@ static void on_state(void *context, const struct replica_state *state)
     ((struct fixture *)context)->state = *state;
 }
 
+/* Each image has its own cursor: a canceled session may still read while the next one begins. */
+struct image {
+    struct fixture *fixture;
+    size_t given;
+};
+
 static uint8_t image_byte(size_t at)
 {
     return (uint8_t)(at * 31 + at / 1000);
@@ -36,32 +42,34 @@ static void *image_open(void *context, uint64_t *applied)
     struct fixture *f = context;
     f->images_open++;
     f->images_opened++;
-    f->image_given = 0;
     *applied = f->applied / 2; // A checkpoint of some time ago.
     if (f->images_ahead > 0) {
         f->images_ahead--;
         *applied = f->applied + 1;
     }
-    return f;
+    struct image *image = mem_zalloc(sizeof *image);
+    image->fixture = f;
+    return image;
 }
 
-static enum status image_read(void *image, struct buf *out, size_t size, bool *end)
+static enum status image_read(void *context, struct buf *out, size_t size, bool *end)
 {
-    struct fixture *f = image;
-    size_t rest = IMAGE_SIZE - f->image_given;
+    struct image *image = context;
+    size_t rest = IMAGE_SIZE - image->given;
     size = size < rest ? size : rest;
     uint8_t *to = buf_extend(out, size);
     for (size_t i = 0; i < size; i++) {
-        to[i] = image_byte(f->image_given + i);
+        to[i] = image_byte(image->given + i);
     }
-    f->image_given += size;
-    *end = f->image_given == IMAGE_SIZE;
+    image->given += size;
+    *end = image->given == IMAGE_SIZE;
     return STATUS_OK;
 }
 
 static void image_close(void *image)
 {
-    ((struct fixture *)image)->images_open--;
+    ((struct image *)image)->fixture->images_open--;
+    free(image);
 }
 
 static void on_damaged(void *context, bool stuck)

@@ -27,7 +27,6 @@ struct fixture {
     unsigned images_open;
     unsigned images_opened; /* Ever. */
     unsigned images_ahead;  /* So many of the next ones claim an entry more than there is. */
-    size_t image_given;
     struct buf image; /* As it arrived. */
     bool image_ended;
     size_t cancel_after; /* Pieces of the image; 0: never. */
