@@ -12,6 +12,8 @@ raftmq_unit_test(raft-glue/log/log_mark LINK raftmq_glue SOURCES ${LOG_FIXTURE})
 raftmq_unit_test(raft-glue/log/log_entries LINK raftmq_glue)
 raftmq_unit_test(raft-glue/disk/directory LINK raftmq_glue)
 raftmq_unit_test(raft-glue/state/term_vote LINK raftmq_glue SOURCES ${SIM_DISK})
+raftmq_unit_test(raft-glue/state/storage_errors LINK raftmq_glue
+                 SOURCES ${LOG_FIXTURE} ${CMAKE_CURRENT_LIST_DIR}/disk/flaky_directory.c)
 set(HOSTS_FIXTURE ${CMAKE_CURRENT_LIST_DIR}/hosts_fixture.c)
 raftmq_unit_test(raft-glue/replica_host LINK raftmq_glue SOURCES ${HOSTS_FIXTURE})
 raftmq_unit_test(raft-glue/host_storage LINK raftmq_glue SOURCES ${HOSTS_FIXTURE})
