@@ -5,6 +5,8 @@ raftmq_unit_test(broker/machine/operation_table LINK raftmq_machine
                  SOURCES ${MACHINE_DRIVER} ${CMAKE_SOURCE_DIR}/tests/support/generated_page.c)
 raftmq_unit_test(broker/machine/state_kinds LINK raftmq_machine
                  SOURCES ${MACHINE_DRIVER} ${CMAKE_CURRENT_LIST_DIR}/state_samples.c)
+raftmq_unit_test(broker/machine/load_errors LINK raftmq_machine
+                 SOURCES ${MACHINE_DRIVER} ${CMAKE_CURRENT_LIST_DIR}/state_samples.c)
 raftmq_unit_test(broker/machine/senders LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/rows LINK raftmq_machine SOURCES ${GOLDEN})
 raftmq_unit_test(broker/machine/released_logs LINK raftmq_machine
