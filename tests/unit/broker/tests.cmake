@@ -41,6 +41,11 @@ foreach(module claimer same_message contradictions denials)
 endforeach()
 raftmq_unit_test(broker/core/produce/idempotent LINK raftmq_core
                  SOURCES ${HALVES} ${CMAKE_CURRENT_LIST_DIR}/core/txn/twin_fixture.c)
+foreach(module txn/claim_errors produce/recall_copies)
+  raftmq_unit_test(broker/core/${module} LINK raftmq_core
+                   SOURCES ${HALVES} ${CMAKE_CURRENT_LIST_DIR}/core/txn/twin_fixture.c
+                           ${CMAKE_SOURCE_DIR}/tests/support/read_outage.c)
+endforeach()
 raftmq_unit_test(broker/core/txn/checker SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/hostile SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/handover SOURCES ${HARNESS} LINK raftmq_core)
