@@ -276,6 +276,51 @@ static void a_base_that_does_not_fit_the_log_is_rejected(void **state)
     }
 }
 
+static void remove_files(const char *prefix)
+{
+    replica_storage_close(&storage);
+    for (size_t place = sim_disk_count(disk); place-- > 0;) {
+        char *name = mem_copy_text(slice_text(sim_disk_name(disk, place)));
+        if (strncmp(name, prefix, strlen(prefix)) == 0) {
+            assert_int_equal(directory_remove(&flaky.inner, name), STATUS_OK);
+        }
+        free(name);
+    }
+}
+
+static void a_replica_that_lost_files_does_not_start_as_a_new_one(void **state)
+{
+    (void)state;
+    new_replica(1);
+    remove_files("vote");
+    assert_rejected("beside a log that is not empty");
+    new_replica(1);
+    remove_files("base");
+    assert_rejected("its first segments are missing");
+    new_replica(1);
+    remove_files("segment");
+    assert_rejected("has voted, but its log is gone");
+}
+
+/* The state machine would otherwise skip entries. */
+static void a_store_that_does_not_meet_the_log_is_rejected(void **state)
+{
+    (void)state;
+    const uint64_t applied[] = {5, LAST + 1};
+    for (size_t i = 0; i < sizeof applied / sizeof applied[0]; i++) {
+        const struct replica_options options = {.id = SELF,
+                                                .voters = voters,
+                                                .voter_count = 3,
+                                                .applied_index = applied[i],
+                                                .storage = &storage};
+        struct replica *replica = NULL;
+        new_replica(1);
+        assert_int_equal(replica_start(&options, &replica, &error), STATUS_CORRUPT);
+        assert_non_null(strstr(error, i == 0 ? "the store lost" : "the log lost"));
+        discard();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -285,6 +330,8 @@ int main(void)
         cmocka_unit_test(an_unsafe_recovery_that_fails_can_be_repeated),
         cmocka_unit_test(a_vote_older_than_the_log_is_rejected),
         cmocka_unit_test(a_base_that_does_not_fit_the_log_is_rejected),
+        cmocka_unit_test(a_replica_that_lost_files_does_not_start_as_a_new_one),
+        cmocka_unit_test(a_store_that_does_not_meet_the_log_is_rejected),
     };
     return cmocka_run_group_tests_name("storage_errors", tests, NULL, NULL);
 }

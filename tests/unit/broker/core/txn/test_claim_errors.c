@@ -69,6 +69,30 @@ static void an_unreadable_half_message_is_delivered_later(void **state)
     assert_one_delivery("\"state\":\"committed\"");
 }
 
+/* A stale route can lead to a broker group that knows nothing of the twin. */
+static void another_group_at_the_address_grants_nothing(void **state)
+{
+    (void)state;
+    struct name *name = &twins.other.pipe->replica->group.name;
+    assert_true(name_set(name, slice_text("third")));
+    assert_claim_waits();
+    assert_true(name_set(name, slice_text("other")));
+    assert_one_delivery("\"state\":\"committed\"");
+}
+
+static void a_full_log_grants_no_claim_and_confirms_no_commit(void **state)
+{
+    (void)state;
+    struct broker *other = &twins.other.pipe->replica->broker;
+    other->log_full = true;
+    assert_int_equal(end_half(twins.other.pipe, &twins.other.half, "8", "P"),
+                     status_response_code(STATUS_DISK_FULL));
+    assert_claim_waits();
+    other->log_full = false;
+    assert_int_equal(end_half(twins.other.pipe, &twins.other.half, "8", "P"), 0);
+    assert_one_delivery("\"duplicate\":true");
+}
+
 #define TEST(test, setup) cmocka_unit_test_setup_teardown(test, setup, twins_teardown)
 
 int main(void)
@@ -78,6 +102,8 @@ int main(void)
         TEST(an_unreadable_store_hides_no_commit_of_the_claimant, twins_setup_level_2),
         TEST(an_unreadable_log_hides_no_commit_from_before_an_upgrade, twins_setup_level_3),
         TEST(an_unreadable_half_message_is_delivered_later, twins_setup_level_3),
+        TEST(another_group_at_the_address_grants_nothing, twins_setup),
+        TEST(a_full_log_grants_no_claim_and_confirms_no_commit, twins_setup),
     };
     return cmocka_run_group_tests_name("claim_errors", tests, NULL, NULL);
 }
