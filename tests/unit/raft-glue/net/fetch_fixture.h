@@ -27,7 +27,7 @@ struct fixture {
     unsigned images_open;
     unsigned images_opened; /* Ever. */
     unsigned images_ahead;  /* So many of the next ones claim an entry more than there is. */
-    struct buf image; /* As it arrived. */
+    struct buf image;       /* As it arrived. */
     bool image_ended;
     size_t cancel_after; /* Pieces of the image; 0: never. */
     bool damaged;        /* The leader said so of itself. */
