@@ -4,6 +4,7 @@
 #include "broker/core/observe/survey.h"
 #include "broker/core/stats/delivered.h"
 #include "broker/core/stats/group_figures.h"
+#include "broker/machine/consumers/unresolved_letters.h"
 #include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"

@@ -4,6 +4,7 @@
 #include "broker/core/stats/delivered.h"
 #include "broker/machine/consumers/pop_sample.h"
 #include "broker/machine/consumers/readers.h"
+#include "broker/machine/consumers/unresolved_letters.h"
 #include "broker/machine/delays/delays.h"
 #include "broker/machine/runs/queue_history.h"
 #include "common/base/min_max.h"
@@ -86,20 +87,6 @@ bool queued_age_ms(struct broker *broker, const struct queue *queue, int64_t off
     }
     *age_ms = i64_max(0, (int64_t)broker_now_ms(broker) - (int64_t)entry.store_time_ms);
     return true;
-}
-
-int64_t unresolved_letters(const struct machine *machine, const struct topic *topic)
-{
-    int64_t count = 0;
-    for (uint32_t id = 0; id < topic->queue_count; id++) {
-        const struct queue *queue = &topic->queues[id];
-        int64_t mark = 0;
-        machine_offset_find(machine, slice_text(GROUP_DEAD_LETTERS), name_slice(&topic->name),
-                            queue->id, &mark);
-        bool valid = mark >= queue->offset_first && mark <= queue->offset_next;
-        count += queue->offset_next - (valid ? mark : queue->offset_first);
-    }
-    return count;
 }
 
 struct figures {

@@ -33,8 +33,4 @@ int64_t group_oldest_unread(const struct broker *broker, struct slice group,
 WARN_UNUSED bool queued_age_ms(struct broker *broker, const struct queue *queue, int64_t offset,
                                int64_t *age_ms);
 
-/* Counts the messages of a dead-letter topic that `raftmq dlq` has not replayed or purged. That
- * command commits an offset past those, and ignores one beyond the queue's end, as this does. */
-int64_t unresolved_letters(const struct machine *machine, const struct topic *topic);
-
 #endif

@@ -1,8 +1,8 @@
 #include "broker/core/stats/meters.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/stats/group_figures.h"
 #include "broker/machine/consumers/backlog.h"
+#include "broker/machine/consumers/unresolved_letters.h"
 #include "broker/machine/runs/queue_history.h"
 #include "common/remoting/names.h"
 

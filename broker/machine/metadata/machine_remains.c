@@ -7,6 +7,7 @@
 #include "broker/machine/metadata/remains.h"
 
 #include "broker/machine/consumers/reader_items.h"
+#include "broker/machine/consumers/unresolved_letters.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/names.h"
 
@@ -149,9 +150,11 @@ static void visit_topic(const struct step *step, const struct topic *topic)
     struct remains_scan *scan = step->scan;
     struct slice name = name_slice(&topic->name);
     if (topic_is_dead_letter(name)) {
-        struct slice resolver = slice_text(GROUP_DEAD_LETTERS);
-        scan->found.dead_letters +=
-            lag_of(step, offset_row_find(step->machine, resolver, name), resolver, topic).unread;
+        for (uint32_t id = (uint32_t)scan->first_queue; id < topic->queue_count; id++) {
+            int64_t count = unresolved_letters_in(step->machine, topic, &topic->queues[id]);
+            scan->found.dead_letters += (uint64_t)count;
+            note_queue(scan, id, (uint64_t)count);
+        }
     } else if (!is_consumed(scan, topic) && !topic_is_system(name)) {
         const struct remains_lag lag = lag_of(step, NULL, topic_group(name), topic);
         note_lag(scan, &lag);

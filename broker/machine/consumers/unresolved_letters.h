@@ -1,0 +1,13 @@
+/* Counts the dead-letter messages that `raftmq dlq` has not replayed or purged. That command
+ * commits an offset past those, and ignores one beyond the queue's end, as these do. Loop thread
+ * only. */
+#ifndef BROKER_MACHINE_CONSUMERS_UNRESOLVED_LETTERS_H
+#define BROKER_MACHINE_CONSUMERS_UNRESOLVED_LETTERS_H
+
+#include "broker/machine/machine.h"
+
+int64_t unresolved_letters(const struct machine *machine, const struct topic *topic);
+int64_t unresolved_letters_in(const struct machine *machine, const struct topic *topic,
+                              const struct queue *queue);
+
+#endif
