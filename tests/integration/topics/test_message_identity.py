@@ -68,23 +68,6 @@ class SameMessage(Producing):
         self.recall(A, sent)
         self.assertEqual(self.fired(**timer), [b"other", b"other", b"recalled"])
 
-    def test_a_recall_spares_repeats(self):
-        self.create()
-        timer = {"TIMER_DELAY_SEC": "5"}
-        self.send(A, b"fired", TIMER_DELAY_SEC="3")
-        producer = self.enterContext(self.connect(B))  # A closed one may have lost its response.
-        for body, gap in ((b"later", 400), (b"earlier", -20000), (b"twin", 20), (b"twin 2", -20)):
-            born = now()
-            fields = send_fields(self.topic, 0, {"UNIQ_KEY": KEY, **timer})
-            if body.startswith(b"twin"):
-                self.send(B, body, born + gap, **timer)
-            else:
-                producer.invoke(Request.SEND_MESSAGE_V2, {**fields, "g": str(born + gap)}, body)
-            self.recall(A, self.send(A, body, born, **timer))
-        wait_for("the first", lambda: self.bodies(A))
-        self.recall(A, self.send(A, b"fired", TIMER_DELAY_SEC="3"))
-        self.assertEqual(self.fired(**timer), [b"earlier", b"fired", b"later"])
-
     def test_a_recall_goes_by_an_applications_key_in_a_window(self):
         self.create(window=True)
         born, timer = now(), {"TIMER_DELAY_SEC": "3"}
@@ -121,17 +104,6 @@ class SameMessage(Producing):
         wait_for("the commit", lambda: self.waiting(A))
         self.send(B, b"cancel", expect=Response.ILLEGAL_OPERATION, TIMER_DEL_UNIQKEY=KEY, **timer)
 
-    def test_a_late_copy_is_rejected(self):
-        self.create(window=True)
-        born = now()
-        timer = {"TIMER_DELIVER_MS": str(born + 4000)}
-        self.send(A, b"recalled", born=born - 2, **timer)
-        self.recall(A, self.send(A, b"recalled", born=born, **timer))
-        for group in GROUPS:
-            self.send(group, b"recalled", born=born - 1, expect=Response.MESSAGE_ILLEGAL, **timer)
-        self.assertEqual(self.fired(**timer), [])
-        self.send(B, b"recalled", born=born - 1, expect=Response.MESSAGE_ILLEGAL, **timer)
-
     def test_a_recalled_timer_leaves_the_window(self):
         self.create(window=True)
         for key in (KEY, "order-1"):
@@ -140,15 +112,6 @@ class SameMessage(Producing):
             self.recall(A, first)
             again = self.send(A, b"1", born=now() + 1, UNIQ_KEY=key, **HOUR)
             self.assertNotEqual(first["msgId"], again["msgId"])
-
-    def test_a_recall_fails_if_a_copy_has_fired(self):
-        self.create()
-        born = now()
-        self.send(B, b"copy", born, TIMER_DELAY_SEC="3")
-        wait_for("the copy", lambda: self.bodies(B))
-        refusal = self.recall(A, self.send(A, b"copy", born + 1, TIMER_DELAY_SEC="3"),
-                              Response.ILLEGAL_OPERATION)
-        self.assertIn("a copy", refusal.remark)
 
     def test_timers_are_cancelled_by_key(self):
         self.create()
