@@ -18,6 +18,16 @@ FAILURE_LINES = 150
 WORDS = {Outcome.PASSED: "ok", Outcome.FAILED: "FAIL", Outcome.SKIPPED: "skip"}
 
 
+def in_doubt(job, results):
+    """The tests of each module that did not pass whole, since any of them may have crashed a shared
+    server. If only pytest itself failed, that is all of them."""
+    passed = {result.name for result in results if result.outcome == Outcome.PASSED}
+    modules = {name.partition(".")[0] for name in job.tests if name not in passed}
+    if not modules and len(passed) < len(results):
+        return job.tests
+    return [name for name in job.tests if name.partition(".")[0] in modules]
+
+
 class Pool:
     """`record` is the long tier's Record, or None. With `strict`, a skip is a failure."""
 
@@ -81,8 +91,12 @@ class Pool:
             for name in job.tests or [job.name]:
                 self.record.forget(name)
         self.running.append(job.name)
-        Run(job, self.log(job), self).execute(environment, self.stopping)
+        run = Run(job, self.log(job), self)
+        run.execute(environment, self.stopping)
         self.running.remove(job.name)
+        if self.record:
+            for name in in_doubt(job, run.results):
+                self.record.forget(name)
 
     def work(self, queue, environment):
         while not self.stopping.is_set():

@@ -71,6 +71,26 @@ class Shared(unittest.TestCase):
     def test_a(self): self.sent.append("order")
     def test_b(self): assert self.sent
 '''
+SKIPS_TWICE = '''
+    def test_skips_twice(self):
+        with self.subTest():
+            self.skipTest("no tool")
+        self.skipTest("no client")
+'''
+LEAVES_AND_LACKS = '''
+    def test_leaves_and_lacks(self):
+        for reason in "left to the long tier", "no tool":
+            with self.subTest():
+                self.skipTest(reason)
+'''
+OTHER_CLEANUPS = '''
+    def test_fails_after_its_cleanups(self):
+        self.doCleanups()
+        with self.subTest():
+            self.fail()
+
+def setUpModule(): unittest.addModuleCleanup(int, "a server crashed")
+'''
 DIES = '''
     def test_the_interpreter_dies(self): __import__("os")._exit(3)
 '''
@@ -156,6 +176,20 @@ class Summary(unittest.TestCase):
 
     def test_skipped_subtests_hide_no_failure(self):
         self.assertEqual(self.count(self.module(SKIPS_THEN_FAILS)), [2, 1, 0, 0])
+
+    def test_skips_hide_neither_a_crash_nor_a_missing_tool(self):
+        module = self.module(LEAVES_AND_LACKS + SKIPS_TWICE + BROKEN_CLEANUP)
+        self.assertEqual(self.count(module), [2, 1, 1, 0])
+
+    def test_early_cleanups_and_those_of_a_module_lose_no_failure(self):
+        self.assertEqual(self.count(self.module(OTHER_CLEANUPS)), [1, 2, 0, 0])
+
+    def test_a_crash_is_not_forgotten_if_only_the_last_test_is_repeated(self):
+        self.pool = Pool(self.folder / "logs", Record(self.folder / "long", True))
+        cases = self.cases(BROKEN_CLEANUP)
+        self.count_stage({"integration": cases})
+        self.assertEqual(self.count_stage({"last": self.cases("")[-1:]}), [2, 1, 0, 0])
+        self.assertEqual(still_to_run(self.pool, cases), cases)
 
     def test_a_python_test_that_hangs_is_ended(self):
         self.assertEqual(self.count(self.module(HANGS)), [2, 1, 0, 0])
