@@ -117,7 +117,9 @@ def main():
     options = parse()
     if options.find is not None:
         lines = find(options.find)
-        print("\n".join(lines) or f"No test has all of: {options.find}. Try fewer words.")
+        print("\n".join(lines) or f"No test mentions {options.find!r}.")
+        if len(options.find.split()) > 1:
+            print("\nEvery word had to match. A single word may find more.")
         return 0 if lines else 1
     if options.show_slice:
         show_slice()

@@ -79,8 +79,9 @@ def described():
 
 def find(phrase):
     """Lines for a reader: first the files that are about a feature, then single cases elsewhere."""
-    # Without a plural's ending, so that "quotas" finds "quota".
-    stems = [re.sub(r"(?<=...)(ies|s)$", "", word) for word in re.split(r"[\W_]+", phrase.lower())]
+    # Without their endings, so that "quotas" finds "quota", and "recalling" finds "recall".
+    stems = [re.sub(r"(?<=...)(ies|(?<=ss)es|s|ing|ed)$", "", word)
+             for word in re.split(r"[\W_]+", phrase.lower()) if word not in ("a", "an", "the")]
 
     def matches(text):
         return all(re.search(rf"(?<![a-z]){stem}", text.lower()) for stem in stems)

@@ -257,6 +257,7 @@ class Summary(unittest.TestCase):
     def test_a_feature_is_found_by_its_name(self):
         self.assertIn("tests/integration/test_letters.py", names.find("Dead letters"))
         self.assertIn("tests/unit/admin/cluster/test_dead_letters.c", names.find("dead-letter"))
+        self.assertIn("tests/unit/broker/core/produce/test_recall.c", names.find("recalling"))
         self.assertLess({"integration/standby/test_standby", "interop/standby/test_promotion"},
                         set(names.modules_named("standby")))
 

@@ -64,9 +64,12 @@ class Reporter:
         if report.when in ("setup", "call"):  # The teardown follows, or the worker's death.
             return
         outcome, detail = Outcome.PASSED, ""
-        if failures := [each.longreprtext for each in reports if each.failed]:
+        if failures := [str(each.longrepr) for each in reports if each.failed]:
             outcome = Outcome.FAILED
-            detail = "\n".join([report.capstdout, report.capstderr, *failures])
+            detail = "\n".join(failures)
+            if printed := report.capstdout + report.capstderr:
+                detail = (f"=== The output, including that of the teardown\n{printed}\n"
+                          f"=== The failure\n{detail}")
         elif skipped := next((each for each in reports if each.skipped), None):
             detail = ("it is expected to fail" if hasattr(skipped, "wasxfail") else
                       skipped.longrepr[2].removeprefix("Skipped: "))
