@@ -1,5 +1,5 @@
-/* The examples in each command's help. tests/integration/cli/test_help_examples.py runs every one as it is
- * printed, and fails for a command that has none. */
+/* The examples in each command's help. tests/integration/cli/test_help_examples.py runs every one
+ * as it is printed, and fails for a command that has none. */
 #include "admin/cli_internal.h"
 
 #include <string.h>

@@ -1,5 +1,6 @@
 /* A light stand-in for a Java application with one producer and one push consumer, at their
- * defaults. tests/interop/tooling/test_fleet_client.py compares its requests with the Java client's.
+ * defaults. tests/interop/tooling/test_fleet_client.py compares its requests with the Java
+ * client's.
  *
  * The applications of a consumer group divide its queues by their numbers. They do not follow
  * changes of the membership. Everything runs on one loop, and lives until the process ends. */

@@ -2,8 +2,8 @@
  * on the store, gives the disk a size and sets the wall clock off. It also works beside a sanitizer
  * and the power-cut shim.
  *
- * RAFTMQ_STORE_FAULTS names the control file, which tests/testkit/hosts/store_faults.py changes while
- * the process runs; RAFTMQ_FAULT_ROOT names the data directory. */
+ * RAFTMQ_STORE_FAULTS names the control file, which tests/testkit/hosts/store_faults.py changes
+ * while the process runs; RAFTMQ_FAULT_ROOT names the data directory. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <execinfo.h>
