@@ -59,7 +59,7 @@ class ManyGroups(unittest.TestCase):
         # One core, so that the number of threads does not depend on the machine.
         launcher = ["taskset", "-c", str(min(os.sched_getaffinity(0)))]
         settings = {"electionTimeoutMs": 1000, "leaderBalanceDelayMs": 0}
-        with Cluster(launcher, groups=GROUPS, secured=True, disk_faults=True,
+        with Cluster(groups=GROUPS, secured=True, disk_faults=True, launcher=launcher,
                      settings=settings) as cluster:
             cluster.wait_ready(120)
             cluster.create_topic("T", 1)
