@@ -9,6 +9,8 @@ Exit status: 0 clean, 1 findings, 2 usage, 77 a linter is not available.
 """
 
 import concurrent.futures
+import contextlib
+import fcntl
 import functools
 import json
 import os
@@ -71,6 +73,16 @@ def clang_tidy():
     return clang_tool("clang-tidy")
 
 
+@contextlib.contextmanager
+def one_at_a_time():
+    """The linters' own tests run beside the linters, and both may be the first to install them."""
+    VENV.mkdir(parents=True, exist_ok=True)
+    with (VENV / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+@one_at_a_time()
 def python_tool(name):
     wanted, installed = HERE / "requirements.txt", VENV / "requirements.txt"
     if not installed.exists() or installed.read_text() != wanted.read_text():
@@ -82,6 +94,7 @@ def python_tool(name):
     return VENV / "bin" / name
 
 
+@one_at_a_time()
 def node_tool(name):
     wanted, installed = HERE / "package.json", NODE_TOOLS / "installed.json"
     if not installed.exists() or installed.read_text() != wanted.read_text():
