@@ -163,7 +163,7 @@ static void a_mark_beyond_the_end_hides_no_dead_letter(void **state)
     (void)state;
     driver_put_topic(&driver, "%DLQ%a", 1);
     send_to("%DLQ%a", 0, 3);
-    driver_commit_offset(&driver, GROUP_DEAD_LETTERS, "%DLQ%a", 0, 9, false);
+    driver_commit_offset(&driver, GROUP_DEAD_LETTERS, "%DLQ%a", 0, 9, true); // Only a reset can.
     assert_int_equal(remains_of("", 0).dead_letters, 3);
     assert_int_equal(remains_of("%DLQ%a", 0).queue_end, 1);
 }
