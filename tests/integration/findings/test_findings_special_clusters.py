@@ -186,7 +186,8 @@ def test_waiting_for_node_if_the_only_node_with_a_message_is_lost():
 @pytest.mark.long
 @stage_on_own_site("node-down", "node 2 (127.0.0.1) is down")
 def test_node_down_if_a_host_freezes():
-    """The cluster must be new: after a restart of node 1, the first look has record-drift too."""
+    """The cluster is new, so no group reports to the record through node 2. Such a report would
+    wait five seconds for the frozen host, and the status could note that as record-drift."""
     with Cluster(nameservers=2, secured=True) as site:
         site.wait_ready()
         site.wait_current()
