@@ -91,6 +91,11 @@ OTHER_CLEANUPS = '''
 
 def setUpModule(): unittest.addModuleCleanup(int, "a server crashed")
 '''
+LOOKS_IN_ITS_CLEANUP = '''
+    def test_looks_in_its_cleanup(self):
+        from tests.testkit.servers import failed_tests
+        self.addCleanup(lambda: print("keeps its logs:", bool(failed_tests)))
+'''
 DIES = '''
     def test_the_interpreter_dies(self): __import__("os")._exit(3)
 '''
@@ -183,6 +188,12 @@ class Summary(unittest.TestCase):
 
     def test_early_cleanups_and_those_of_a_module_lose_no_failure(self):
         self.assertEqual(self.count(self.module(OTHER_CLEANUPS)), [1, 2, 0, 0])
+
+    def test_a_cluster_in_a_cleanup_knows_that_its_test_failed(self):
+        for failure in "self.fail()", "raise OSError", "with self.subTest(): self.fail()":
+            self.count(self.module(f"{LOOKS_IN_ITS_CLEANUP}        {failure}\n"))
+        self.assertEqual(["keeps its logs: True" in result.detail
+                          for result in self.pool.tally.having(Outcome.FAILED)], [True] * 3)
 
     def test_a_crash_is_not_forgotten_if_only_the_last_test_is_repeated(self):
         self.pool = Pool(self.folder / "logs", Record(self.folder / "long", True))

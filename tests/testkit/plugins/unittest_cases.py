@@ -5,6 +5,7 @@ import unittest
 
 import pytest
 
+from tests.testkit import servers
 from tests.testkit.tier import LEFT
 
 SKIPS = pytest.StashKey()  # The reasons for which a test skipped subtests.
@@ -24,6 +25,21 @@ def _failed_class_cleanups(request):
 
 
 @pytest.fixture(autouse=True)
+def _early_failures(request):
+    """A test's cleanups run before pytest reports it, but its cluster must keep its logs."""
+    item = request.node
+
+    def noting(add):
+        def note(*arguments):
+            servers.failed_tests.append(item.nodeid)
+            add(*arguments)
+        return note
+
+    if isinstance(request.instance, unittest.TestCase):
+        item.addFailure, item.addError = noting(item.addFailure), noting(item.addError)
+
+
+@pytest.fixture(autouse=True)
 def _subtests(request):
     """Lets a test go on after a subtest. With pytest-subtests, skipped ones can hide a failure."""
     case, failures, skips = request.instance, [], request.node.stash.setdefault(SKIPS, [])
@@ -39,6 +55,7 @@ def _subtests(request):
             failure = AssertionError(f"subtest {', '.join(words)}: {error}")
             failure.__cause__ = error
             failures.append(failure)
+            servers.failed_tests.append(request.node.nodeid)
 
     if isinstance(case, unittest.TestCase):
         case.subTest = sub_test
