@@ -126,6 +126,7 @@ class Prometheus(unittest.TestCase):
 
     def test_promtool_accepts_the_metrics_and_the_manual_lists_them(self):
         documented = set(re.findall(METRIC, (ROOT / "docs/reference/monitoring.md").read_text()))
+        documented.remove("rocketmq_brokeruntime_put_latency_99")  # Apache's exporter serves it.
         served = set()
         for node in self.cluster.http_ports:
             text = self.cluster.http(node, "/metrics").text
