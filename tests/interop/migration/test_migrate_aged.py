@@ -90,8 +90,6 @@ class Case(unittest.TestCase):
         self.cluster.wait_ready(START_SECONDS)
         self.source.wait_ready()
         self.old = self.enterContext(self.source.connect(GROUP))
-        wait_for("Apache's first statistics",
-                 lambda: self.old.invoke(Request.GET_BROKER_RUNTIME_INFO, expect=None).code == 0)
         self.mirror = Mirror(self.cluster)
         self.manual = Manual("guide/migration.md", self.cluster, self.source.namesrv,
                              self.source.user and self.source.credentials())

@@ -119,7 +119,14 @@ class Source(Apache):
 
     def wait_ready(self):
         for name in self.names:
-            wait_for(f"a master of {name}", lambda name=name: self.master(name), START_SECONDS)
+            self._wait_for_statistics(
+                wait_for(f"a master of {name}", lambda name=name: self.master(name), START_SECONDS))
+
+    def _wait_for_statistics(self, server):
+        """A broker can register before its first sample, and fails this request until then."""
+        with self.connect(server) as connection:
+            wait_for(f"the first statistics of {server}", lambda: connection.invoke(
+                Request.GET_BROKER_RUNTIME_INFO, expect=None).code == 0)
 
     def address(self, server):
         return f"127.0.0.1:{self.ports[server]}"
@@ -166,6 +173,7 @@ class Source(Apache):
         if wait:
             wait_for(f"the start of {server}", lambda: self.address(server) in self.routes().get(
                 server.split("/")[0], {}).values(), START_SECONDS)
+            self._wait_for_statistics(server)
 
     def stop(self, server):
         """An orderly stop: the broker saves its state and unregisters."""
@@ -192,9 +200,6 @@ class Source(Apache):
                     (Request.GET_ALL_TOPIC_CONFIG, "topicConfigTable"),
                     (Request.GET_ALL_SUBSCRIPTIONGROUP_CONFIG, "subscriptionGroupTable"),
                     (Request.GET_ALL_CONSUMER_OFFSET, "offsetTable"))]
-                wait_for("Apache's first statistics",
-                         lambda: connection.invoke(Request.GET_BROKER_RUNTIME_INFO,
-                                                   expect=None).code == 0)
                 tables.append(loose_json(connection.invoke(
                     Request.GET_BROKER_RUNTIME_INFO).body)["table"]["commitLogMaxOffset"])
             tables.append(self.config(name))
