@@ -142,6 +142,7 @@ if(TARGET raftmq_host)
   raftmq_unit_test(broker/host/address_book LINK raftmq_host)
   raftmq_unit_test(broker/host/lineage_rules LINK raftmq_host)
   raftmq_unit_test(broker/host/turns LINK raftmq_host)
+  raftmq_unit_test(broker/host/corrupt_store LINK raftmq_host)
   raftmq_unit_test(broker/host/ticks SOURCES ${HARNESS} LINK raftmq_host)
   target_link_options(test_broker_host_ticks PRIVATE
       -Wl,--wrap=replica_host_glance,--wrap=replica_host_view,--wrap=replica_host_set_heartbeats)
