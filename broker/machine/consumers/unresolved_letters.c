@@ -1,5 +1,6 @@
 #include "broker/machine/consumers/unresolved_letters.h"
 
+#include "common/base/min_max.h"
 #include "common/remoting/names.h"
 
 int64_t unresolved_letters_in(const struct machine *machine, const struct topic *topic,
@@ -8,8 +9,7 @@ int64_t unresolved_letters_in(const struct machine *machine, const struct topic 
     int64_t mark = 0;
     machine_offset_find(machine, slice_text(GROUP_DEAD_LETTERS), name_slice(&topic->name),
                         queue->id, &mark);
-    bool valid = mark >= queue->offset_first && mark <= queue->offset_next;
-    return queue->offset_next - (valid ? mark : queue->offset_first);
+    return i64_max(0, queue->offset_next - i64_max(mark, queue->offset_first));
 }
 
 int64_t unresolved_letters(const struct machine *machine, const struct topic *topic)

@@ -1,6 +1,6 @@
 /* Counts the dead-letter messages that `raftmq dlq` has not replayed or purged. That command
- * commits an offset past those, and ignores one beyond the queue's end, as these do. Loop thread
- * only. */
+ * commits an offset past those. One beyond the queue's end, as on a standby that lags, counts as
+ * the end. Loop thread only. */
 #ifndef BROKER_MACHINE_CONSUMERS_UNRESOLVED_LETTERS_H
 #define BROKER_MACHINE_CONSUMERS_UNRESOLVED_LETTERS_H
 

@@ -158,14 +158,14 @@ static void retries_keep_a_topic_and_dead_letters_keep_nothing(void **state)
     assert_string_equal(scan.lags[0].group.text, "a");
 }
 
-static void a_mark_beyond_the_end_hides_no_dead_letter(void **state)
+static void a_mark_beyond_the_end_blocks_no_retirement(void **state)
 {
     (void)state;
     driver_put_topic(&driver, "%DLQ%a", 1);
     send_to("%DLQ%a", 0, 3);
-    driver_commit_offset(&driver, GROUP_DEAD_LETTERS, "%DLQ%a", 0, 9, true); // Only a reset can.
-    assert_int_equal(remains_of("", 0).dead_letters, 3);
-    assert_int_equal(remains_of("%DLQ%a", 0).queue_end, 1);
+    driver_commit_offset(&driver, GROUP_DEAD_LETTERS, "%DLQ%a", 0, 9, true);
+    assert_int_equal(remains_of("", 0).dead_letters, 0);
+    assert_int_equal(remains_of("%DLQ%a", 0).queue_end, 0);
 }
 
 static void a_scan_in_steps_misses_no_message_that_moves(void **state)
@@ -215,7 +215,7 @@ int main(void)
         ORDERS_TEST(a_removed_queue_without_messages_is_not_readable),
         ORDERS_TEST(a_transaction_returns_with_its_topic),
         ORDERS_TEST(retries_keep_a_topic_and_dead_letters_keep_nothing),
-        ORDERS_TEST(a_mark_beyond_the_end_hides_no_dead_letter),
+        ORDERS_TEST(a_mark_beyond_the_end_blocks_no_retirement),
         ORDERS_TEST(a_scan_in_steps_misses_no_message_that_moves),
         ORDERS_TEST(a_step_is_bounded_and_survives_a_deletion_under_its_cursor),
     };

@@ -86,14 +86,21 @@ static uint64_t unresolved_with_mark(int64_t mark)
     return *series_values(&meters.tables[METER_DEAD_LETTERS], slice_text("G"), slice_text(""));
 }
 
-/* `raftmq dlq` ignores such a mark and lists the messages, so the metric must count them. */
-static void a_mark_beyond_the_end_resolves_no_dead_letter(void **state)
+/* `raftmq dlq` lists the messages from the offset that its query gets. The metric must agree. */
+static void a_mark_beyond_the_end_counts_as_the_end(void **state)
 {
     (void)state;
     exhaust_retries();
     assert_int_equal(unresolved_with_mark(0), 1);
     assert_int_equal(unresolved_with_mark(1), 0);
-    assert_int_equal(unresolved_with_mark(2), 1);
+    assert_int_equal(unresolved_with_mark(2), 0);
+    struct harness_pipe *tool = harness_connect(harness_leader(harness), 5002);
+    harness_send(tool, REQUEST_QUERY_CONSUMER_OFFSET, 1, 0, NO_BODY, "consumerGroup",
+                 GROUP_DEAD_LETTERS, "topic", "%DLQ%G", "queueId", "0", NULL);
+    harness_commit(harness);
+    const struct command response = expect_answer(tool, 1, RESPONSE_SUCCESS);
+    assert_int_equal(expect_field(&response, "offset"), 1);
+    harness_disconnect(tool);
 }
 
 #define METERED_TEST(name) cmocka_unit_test_setup_teardown(name, setup_metered, teardown_metered)
@@ -103,7 +110,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         METERED_TEST(a_popped_message_that_runs_out_of_retries_is_counted),
         METERED_TEST(so_is_a_message_of_a_lite_topic),
-        METERED_TEST(a_mark_beyond_the_end_resolves_no_dead_letter),
+        METERED_TEST(a_mark_beyond_the_end_counts_as_the_end),
     };
     return cmocka_run_group_tests_name("meters", tests, NULL, NULL);
 }
