@@ -236,6 +236,7 @@ class Scaling(unittest.TestCase):
         print(f"{len(sent)} sends and {len(committed)} commits are accounted for")
 
     @pytest.mark.long
+    @pytest.mark.exclusive  # Six nodes that lack CPU time hold elections, which fail calls.
     def test_grow_to_six_and_shrink_to_three(self):
         require("java")
         operator = Operator(self.enterContext(Network()))
