@@ -272,6 +272,28 @@ static bool holds(const struct judge *judge, enum observation_kind kind, const c
     }
 }
 
+static bool all_have(const json_t *observations, const char *key)
+{
+    for (size_t i = 0; i < json_array_size(observations); i++) {
+        if (json_object_get(json_array_get(observations, i), key) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum finding_code code_of(enum observation_kind kind, const json_t *observations)
+{
+    if (kind == OBSERVED_CONSUMER_LAG && json_array_size(observations) == 1 &&
+        all_have(observations, "queue")) {
+        return FINDING_QUEUE_HOT;
+    }
+    if (kind == OBSERVED_TRANSACTIONS_CONTRADICTED && all_have(observations, "unproven")) {
+        return FINDING_TRANSACTIONS_UNPROVEN;
+    }
+    return codes[kind];
+}
+
 static void conclude(const struct judge *judge, enum observation_kind kind, json_t *findings)
 {
     size_t count = 0;
@@ -281,19 +303,18 @@ static void conclude(const struct judge *judge, enum observation_kind kind, json
     {
         json_t *totals = totals_of(kind, observations);
         json_t *hosts = json_object();
-        bool hot = kind == OBSERVED_CONSUMER_LAG && json_array_size(observations) == 1 &&
-                   json_object_get(json_array_get(observations, 0), "queue") != NULL;
+        enum finding_code code = code_of(kind, observations);
         bool added =
             holds(judge, kind, subject, observations, totals) && count++ < APPLICATION_SUBJECTS_MAX;
         for (size_t i = 0; added && i < json_array_size(observations); i++) {
             json_t *evidence = json_array_get(observations, i);
             json_object_update(evidence, totals);
             drop_repeated_clients(json_object_get(evidence, "clients"), hosts);
-            if (!hot) {
+            json_object_del(evidence, "unproven");
+            if (code != FINDING_QUEUE_HOT) {
                 json_object_del(evidence, "queue");
             }
-            finding_add(findings, hot ? FINDING_QUEUE_HOT : codes[kind], subject,
-                        json_incref(evidence));
+            finding_add(findings, code, subject, json_incref(evidence));
         }
         json_decref(hosts);
         json_decref(totals);

@@ -157,6 +157,13 @@
       "`raftmq txn list --state expired` gives the reason for each. Create a deleted topic "       \
       "again. Otherwise run `raftmq txn commit --force BROKER:POSITION`, which may deliver the "   \
       "message twice.")                                                                            \
+    X(TRANSACTIONS_UNPROVEN, "transactions-unproven", WARNING, "transactions",                     \
+      "transactions of producer group {producerGroup}[ on {topics}] were discarded as duplicates " \
+      "without proof, after an upgrade, a change of tracingProperties or a topic's deletion; "     \
+      "discarded: at least {count}",                                                               \
+      "Review them with `raftmq txn list --state contradicted -g {producerGroup}`. If one was "    \
+      "committed and consumers never got it, run `raftmq txn resend --force BROKER:POSITION`. "    \
+      "Otherwise run `raftmq txn dismiss BROKER:POSITION`.")                                       \
     /* Nameservers and the addresses that clients get */                                           \
     X(NAMESERVER_DOWN, "nameserver-down", PROBLEM, "nameserver",                                   \
       "the nameserver at {address} does not respond: {error}",                                     \

@@ -197,7 +197,7 @@ groups:
         expr: max by (cluster, node_id) (raftmq_transactions_contradicted) > 0
         labels: {severity: critical, finding: transactions-contradicted}
         annotations:
-          summary: "A producer disagrees with an outcome in {{ $labels.node_id }}. Run raftmq txn list --state contradicted."
+          summary: "The outcome of a transaction may be wrong in {{ $labels.node_id }}. Run raftmq txn list --state contradicted."
 
       - alert: RaftmqConsumerLag
         expr: sum by (cluster, consumer_group) (rocketmq_consumer_lag_messages) > 100000

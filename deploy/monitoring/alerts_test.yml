@@ -355,7 +355,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, finding: transactions-contradicted, cluster: "c", node_id: "broker-a"}
             exp_annotations:
-              summary: "A producer disagrees with an outcome in broker-a. Run raftmq txn list --state contradicted."
+              summary: "The outcome of a transaction may be wrong in broker-a. Run raftmq txn list --state contradicted."
 
   - interval: 1m
     input_series:

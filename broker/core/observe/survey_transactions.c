@@ -17,16 +17,26 @@ static const struct client_group *producers_of(const struct survey *survey, stru
     return channels_group(&survey->broker->channels, MEMBER_PRODUCER, group);
 }
 
-/* Adds an observation about a producer group. `topic` may be empty. */
+/* Opens an observation about a producer group, as observation_begin() does. `topic` may be
+ * empty. */
+static bool begin(struct survey *survey, enum observation_kind kind, struct slice group,
+                  struct slice topic, uint64_t count)
+{
+    if (!observation_begin(&survey->report, kind, "producerGroup", group)) {
+        return false;
+    }
+    if (topic.size > 0) {
+        observation_put_list(&survey->report, "topics", topic);
+    }
+    json_member_int(&survey->report.json, "count", (int64_t)count);
+    survey_put_members(survey, producers_of(survey, group));
+    return true;
+}
+
 static void put(struct survey *survey, enum observation_kind kind, struct slice group,
                 struct slice topic, uint64_t count)
 {
-    if (observation_begin(&survey->report, kind, "producerGroup", group)) {
-        if (topic.size > 0) {
-            observation_put_list(&survey->report, "topics", topic);
-        }
-        json_member_int(&survey->report.json, "count", (int64_t)count);
-        survey_put_members(survey, producers_of(survey, group));
+    if (begin(survey, kind, group, topic, count)) {
         observation_end(&survey->report);
     }
 }
@@ -81,8 +91,15 @@ static void survey_contradictions(struct survey *survey)
          i < RECORDS_MAX && machine_contradiction_counts(machine).open > 0 &&
          machine_record_from(machine, STAGE_LISTED, from, RECORDS_MAX, &record) == STATUS_OK;
          i++) {
-        put(survey, OBSERVED_TRANSACTIONS_CONTRADICTED, name_slice(&record.producer_group),
-            name_slice(&record.topic), 1);
+        if (begin(survey, OBSERVED_TRANSACTIONS_CONTRADICTED, name_slice(&record.producer_group),
+                  name_slice(&record.topic), 1)) {
+            // A presumed duplicate is no mistake of its producer. It shares this kind of
+            // observation, because the CLI of release 0.5 would ignore a new kind.
+            if (record.outcome == OUTCOME_YIELDED) {
+                json_member_bool(&survey->report.json, "unproven", true);
+            }
+            observation_end(&survey->report);
+        }
         from = record.position + 1;
     }
 }

@@ -18,7 +18,7 @@ const ORDER = Object.keys(SEVERITIES);
 /** The page on which an operator can act. @param {Finding} finding */
 function targetOf({ code, check, evidence }) {
   const group = String(evidence.group ?? "");
-  const state = code === "transactions-contradicted" ? "contradicted"
+  const state = ["transactions-contradicted", "transactions-unproven"].includes(code) ? "contradicted"
     : ["transactions-expired", "commits-halted"].includes(code) ? "expired" : "pending";
   if (check === "transactions" || code.startsWith("transactions-") || evidence.producerGroup) {
     return href("transactions", "", { state });

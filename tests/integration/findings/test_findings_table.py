@@ -17,6 +17,7 @@ STAGED = re.compile(r'^@stage\w*\("([a-z-]+)".*\n(?: .*\n)*def test_', re.MULTIL
 # and commits-waiting only as the symptom of another finding.
 ELSEWHERE = {
     "commits-waiting": "test_twins", "commits-halted": "test_twins",
+    "transactions-unproven": "test_twins",
     "deleted-early": "test_disk_pressure", "retention-blocked": "test_upgrade_retention",
     "history-unreadable": "test_history", "node-id-taken": "test_clones",
     "floating-unheld": "test_floating", "floating-contested": "test_floating",

@@ -147,6 +147,22 @@ class Twins(OneCluster):
         wait_gone(self.cluster.cli, "commits-halted")
         self.assertEqual(self.visible(), [A])
 
+    def test_an_unproven_duplicate_is_not_blamed_on_its_producer(self):
+        cli = self.cluster.cli
+        self.store(B)
+        self.end(B)
+        self.assertEqual(self.visible(), [B])
+        with self.cluster.connect(B) as connection:
+            call(connection, Request.DELETE_TOPIC_IN_BROKER, topic=self.topic)
+        self.cluster.create_topic(self.topic, 1)
+        self.store(A)
+        self.end(A, check=True)
+        found = wait_findings(lambda: of_doctor(cli), "transactions-unproven", says=self.topic)
+        self.assertIn(self.name(A), type_remedy(cli, found, "txn list"))
+        type_remedy(cli, found, "txn resend", BROKER=A, POSITION=self.halves[A]["commitLogOffset"])
+        wait_gone(cli, "transactions-unproven")
+        self.assertEqual(self.visible(), [A])
+
     def test_waiting_for_an_unreachable_group_survives_restarts(self):
         self.store(A, C)
         self.end(C)

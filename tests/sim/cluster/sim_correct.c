@@ -1,7 +1,9 @@
 #include "tests/sim/cluster/sim_correct.h"
 
 #include "admin/findings/application_judge.h"
+#include "admin/findings/finding.h"
 #include "admin/format/output.h"
+#include "common/base/cluster/capability.h"
 #include "common/base/min_max.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -67,6 +69,8 @@ void sim_correct_freeze_one(const struct sim_plan *plan)
 /* ---- The diagnosis ---- */
 
 static uint64_t diagnoses;
+/* A broker group without message digests cannot prove a twin to an upgraded one (decision 0083). */
+static bool began_without_digests;
 
 static void ask_replica(struct raftmq_client *client, size_t node, size_t group, json_t *reports)
 {
@@ -98,11 +102,13 @@ static bool diagnose(struct raftmq_client *client)
     const struct application_facts facts = {reports, sim_group_count(), NULL};
     bool complete = application_facts_complete(&facts);
     application_judge(&facts, findings);
-    if (json_array_size(findings) > 0) {
-        const json_t *first = json_array_get(findings, 0);
-        sim_violation("correct applications", "the finding %s blames %s: %s",
-                      json_member_word(first, "code"), json_member_word(first, "subject"),
-                      json_dumps(json_object_get(first, "evidence"), JSON_COMPACT));
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *finding = json_array_get(findings, i);
+        if (!began_without_digests || !finding_has_code(finding, FINDING_TRANSACTIONS_UNPROVEN)) {
+            sim_violation("correct applications", "the finding %s blames %s: %s",
+                          json_member_word(finding, "code"), json_member_word(finding, "subject"),
+                          json_dumps(json_object_get(finding, "evidence"), JSON_COMPACT));
+        }
     }
     json_decref(findings);
     json_decref(reports);
@@ -136,7 +142,7 @@ static bool doctor_has_left(void)
     return has_left;
 }
 
-uint64_t sim_correct_audit(const struct sim_excused *excused)
+uint64_t sim_correct_audit(const struct sim_plan *plan, const struct sim_excused *excused)
 {
     if (ledger_counts()->expirations > 0 || excused->amount > 0) {
         sim_violation("correct applications",
@@ -145,6 +151,7 @@ uint64_t sim_correct_audit(const struct sim_excused *excused)
                       ledger_counts()->expirations, excused->amount);
     }
     diagnoses = 0;
+    began_without_digests = plan->level != 0 && !LEVEL_HAS(plan->level, CAPABILITY_SAME_MESSAGE);
     has_left = false;
     sim_process_start(sim_host_new("doctor", STORY_CLIENT_ADDRESS), doctor_main, NULL,
                       on_doctor_death, NULL);

@@ -25,6 +25,6 @@ void sim_correct_freeze(const struct sim_client *client);
 void sim_correct_freeze_one(const struct sim_plan *plan);
 
 /* Checks the rule on a cluster at rest. Returns the number of diagnoses that it made. */
-uint64_t sim_correct_audit(const struct sim_excused *excused);
+uint64_t sim_correct_audit(const struct sim_plan *plan, const struct sim_excused *excused);
 
 #endif

@@ -224,7 +224,7 @@ static void run_clients(const struct sim_plan *plan, struct sim_result *result)
     (plan->operations ? run_operations : run_faults)(plan);
     result->excused = sim_audit_state();
     if (plan->correct) {
-        result->diagnoses = sim_correct_audit(&result->excused);
+        result->diagnoses = sim_correct_audit(plan, &result->excused);
     }
     sim_audit_read_begin();
     wait_for(read_done, plan->scale, READ_MAX_US, "readable");

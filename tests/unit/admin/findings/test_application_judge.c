@@ -20,6 +20,8 @@
 #define NO_MATCH SEEN("no-match", "'group':'G','topic':'T','messages':40")
 #define LAG(members) SEEN("consumer-lag", "'group':'G'," members)
 #define SHARED(members) SEEN("producer-group-shared", "'producerGroup':'P'," members)
+#define CONTRADICTED SEEN("transactions-contradicted", "'producerGroup':'P','count':1")
+#define UNPROVEN SEEN("transactions-contradicted", "'producerGroup':'P','count':1,'unproven':true")
 
 /* The cluster has two broker groups, and the topic T. */
 static json_t *judge(const char *reports)
@@ -66,6 +68,8 @@ static void a_finding_needs_all_its_facts(void **state)
         {TWO(LAG("'messages':100,'queue':'q'"), ""), "queue-hot"},
         {TWO(SHARED("'samples':200"), SHARED("'samples':200")), NULL},
         {TWO(SHARED("'count':1"), ""), "producer-group-shared"},
+        {TWO(UNPROVEN, UNPROVEN), "transactions-unproven"},
+        {TWO(UNPROVEN, CONTRADICTED), "transactions-contradicted"},
         {TWO(LAG("'messages':500") "," UNCONSUMED("false"),
              SEEN("subscriptions-differ", "'group':'G'")),
          "subscriptions-differ"},
