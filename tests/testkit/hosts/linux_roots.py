@@ -20,6 +20,8 @@ NATIVE = platform.machine()
 FOREIGN = {"x86_64": "aarch64", "aarch64": "x86_64"}.get(NATIVE)
 PROGRAMS = ("raftmq", "raftmq-broker", "raftmq-nameserver")
 BINFMT = Path("/proc/sys/fs/binfmt_misc")
+# Variables that name programs of the host, such as ccache, which a root does not have.
+HOST_TOOLS = ("CC", "CMAKE_C_COMPILER_LAUNCHER")
 
 
 def run(*command, **options):
@@ -120,8 +122,9 @@ class Root:
         self.at(path).write_text(text)
 
     def shell(self, script, prefix=()):
+        inherited = {name: value for name, value in os.environ.items() if name not in HOST_TOOLS}
         return run(*prefix, self.enter, "sh", "-ec", script,
-                   env=os.environ | {"DEBIAN_FRONTEND": "noninteractive"})
+                   env=inherited | {"DEBIAN_FRONTEND": "noninteractive"})
 
     def expose(self, directory):
         """Fills `bin` with the host's handles on the raftmq programs in this directory."""
