@@ -63,6 +63,8 @@ struct judge {
     /* For each kind of observation, a JSON object that maps a subject to the array of its
      * observations. */
     json_t *subjects[OBSERVATION_KINDS];
+    /* The same for unproven duplicates, which servers report as contradicted transactions. */
+    json_t *unproven;
     json_t *absences; /* Maps "GROUP/TOPIC" to the number of broker groups that lack the topic. */
 };
 
@@ -169,10 +171,12 @@ static void gather(struct judge *judge, const json_t *report)
                                 json_pack("[O]", json_object_get(report, "broker")));
         }
         subject_of(observation, subject);
-        if (json_object_get(judge->subjects[kind], subject) == NULL) {
-            json_object_set_new(judge->subjects[kind], subject, json_array());
+        bool unproven = json_is_true(json_object_get(observation, "unproven"));
+        json_t *subjects = unproven ? judge->unproven : judge->subjects[kind];
+        if (json_object_get(subjects, subject) == NULL) {
+            json_object_set_new(subjects, subject, json_array());
         }
-        json_array_append_new(json_object_get(judge->subjects[kind], subject), evidence);
+        json_array_append_new(json_object_get(subjects, subject), evidence);
     }
 }
 
@@ -272,49 +276,28 @@ static bool holds(const struct judge *judge, enum observation_kind kind, const c
     }
 }
 
-static bool all_have(const json_t *observations, const char *key)
-{
-    for (size_t i = 0; i < json_array_size(observations); i++) {
-        if (json_object_get(json_array_get(observations, i), key) == NULL) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static enum finding_code code_of(enum observation_kind kind, const json_t *observations)
-{
-    if (kind == OBSERVED_CONSUMER_LAG && json_array_size(observations) == 1 &&
-        all_have(observations, "queue")) {
-        return FINDING_QUEUE_HOT;
-    }
-    if (kind == OBSERVED_TRANSACTIONS_CONTRADICTED && all_have(observations, "unproven")) {
-        return FINDING_TRANSACTIONS_UNPROVEN;
-    }
-    return codes[kind];
-}
-
-static void conclude(const struct judge *judge, enum observation_kind kind, json_t *findings)
+static void conclude(const struct judge *judge, enum observation_kind kind, json_t *subjects,
+                     enum finding_code code, json_t *findings)
 {
     size_t count = 0;
     const char *subject;
     json_t *observations;
-    json_object_foreach(judge->subjects[kind], subject, observations)
+    json_object_foreach(subjects, subject, observations)
     {
         json_t *totals = totals_of(kind, observations);
         json_t *hosts = json_object();
-        enum finding_code code = code_of(kind, observations);
+        bool hot = kind == OBSERVED_CONSUMER_LAG && json_array_size(observations) == 1 &&
+                   json_object_get(json_array_get(observations, 0), "queue") != NULL;
         bool added =
             holds(judge, kind, subject, observations, totals) && count++ < APPLICATION_SUBJECTS_MAX;
         for (size_t i = 0; added && i < json_array_size(observations); i++) {
             json_t *evidence = json_array_get(observations, i);
             json_object_update(evidence, totals);
             drop_repeated_clients(json_object_get(evidence, "clients"), hosts);
-            json_object_del(evidence, "unproven");
-            if (code != FINDING_QUEUE_HOT) {
+            if (!hot) {
                 json_object_del(evidence, "queue");
             }
-            finding_add(findings, code, subject, json_incref(evidence));
+            finding_add(findings, hot ? FINDING_QUEUE_HOT : code, subject, json_incref(evidence));
         }
         json_decref(hosts);
         json_decref(totals);
@@ -323,8 +306,10 @@ static void conclude(const struct judge *judge, enum observation_kind kind, json
 
 void application_judge(const struct application_facts *facts, json_t *findings)
 {
-    struct judge judge = {
-        .facts = facts, .complete = application_facts_complete(facts), .absences = json_object()};
+    struct judge judge = {.facts = facts,
+                          .complete = application_facts_complete(facts),
+                          .unproven = json_object(),
+                          .absences = json_object()};
     for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
         judge.subjects[kind] = json_object();
     }
@@ -332,10 +317,13 @@ void application_judge(const struct application_facts *facts, json_t *findings)
         gather(&judge, json_array_get(facts->reports, i));
     }
     for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
-        conclude(&judge, kind, findings);
+        conclude(&judge, kind, judge.subjects[kind], codes[kind], findings);
     }
+    conclude(&judge, OBSERVED_TRANSACTIONS_CONTRADICTED, judge.unproven,
+             FINDING_TRANSACTIONS_UNPROVEN, findings);
     for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
         json_decref(judge.subjects[kind]);
     }
+    json_decref(judge.unproven);
     json_decref(judge.absences);
 }

@@ -159,8 +159,8 @@
       "message twice.")                                                                            \
     X(TRANSACTIONS_UNPROVEN, "transactions-unproven", WARNING, "transactions",                     \
       "transactions of producer group {producerGroup}[ on {topics}] were discarded as duplicates " \
-      "without proof, after an upgrade, a change of tracingProperties or a topic's deletion; "     \
-      "discarded: at least {count}",                                                               \
+      "without proof, for example after an upgrade, a change of tracingProperties or a topic's "   \
+      "deletion; discarded: at least {count}",                                                     \
       "Review them with `raftmq txn list --state contradicted -g {producerGroup}`. If one was "    \
       "committed and consumers never got it, run `raftmq txn resend --force BROKER:POSITION`. "    \
       "Otherwise run `raftmq txn dismiss BROKER:POSITION`.")                                       \

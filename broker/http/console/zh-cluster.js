@@ -123,7 +123,7 @@ export const CLUSTER_FINDINGS = {
     "{groups}：{count} 个已提交的事务在等待运维人员处理，因为其主题已被删除，或无法排除重复",
     "`raftmq txn list --state expired` 给出每个事务的原因。主题已删除的，请重新创建。否则运行 `raftmq txn commit --force BROKER:POSITION`，这可能导致消息重复投递。"],
   "transactions-unproven": [
-    "升级、更改 tracingProperties 或删除主题之后，生产者组 {producerGroup} 有至少 {count} 个[ {topics} 上的]事务未经证实就被当作重复而丢弃",
+    "生产者组 {producerGroup} 有至少 {count} 个[ {topics} 上的]事务未经证实就被当作重复而丢弃，例如在升级、更改 tracingProperties 或删除主题之后",
     "用 `raftmq txn list --state contradicted -g {producerGroup}` 核查。如果事务已提交而消费者从未收到，请运行 `raftmq txn resend --force BROKER:POSITION`。否则运行 `raftmq txn dismiss BROKER:POSITION`。"],
   "nameserver-down": [
     "{address} 上的 NameServer 没有响应：{error}",

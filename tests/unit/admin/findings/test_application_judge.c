@@ -69,7 +69,6 @@ static void a_finding_needs_all_its_facts(void **state)
         {TWO(SHARED("'samples':200"), SHARED("'samples':200")), NULL},
         {TWO(SHARED("'count':1"), ""), "producer-group-shared"},
         {TWO(UNPROVEN, UNPROVEN), "transactions-unproven"},
-        {TWO(UNPROVEN, CONTRADICTED), "transactions-contradicted"},
         {TWO(LAG("'messages':500") "," UNCONSUMED("false"),
              SEEN("subscriptions-differ", "'group':'G'")),
          "subscriptions-differ"},
@@ -85,6 +84,19 @@ static void a_finding_needs_all_its_facts(void **state)
         }
         json_decref(findings);
     }
+}
+
+static void unproven_duplicates_are_counted_apart_from_contradictions(void **state)
+{
+    (void)state;
+    json_t *findings = judge(TWO(UNPROVEN "," CONTRADICTED, UNPROVEN));
+    assert_int_equal(json_array_size(findings), 2);
+    for (size_t i = 0; i < 2; i++) {
+        const json_t *finding = json_array_get(findings, i);
+        assert_int_equal(json_member_number(json_object_get(finding, "evidence"), "count"),
+                         finding_has_code(finding, FINDING_TRANSACTIONS_UNPROVEN) ? 2 : 1);
+    }
+    json_decref(findings);
 }
 
 static void amounts_add_up_and_a_client_is_named_once(void **state)
@@ -106,6 +118,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_finding_needs_all_its_facts),
+        cmocka_unit_test(unproven_duplicates_are_counted_apart_from_contradictions),
         cmocka_unit_test(amounts_add_up_and_a_client_is_named_once),
     };
     return cmocka_run_group_tests_name("application_judge", tests, NULL, NULL);
