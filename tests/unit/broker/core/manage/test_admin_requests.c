@@ -4,10 +4,10 @@
 #include "common/remoting/body_list.h"
 #include "common/remoting/names.h"
 #include "tests/support/broker_expect.h"
+#include "tests/support/comparison_count.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 /* Heartbeats as the clients write them (remoting-protocol): Java's names, Go's, C++'s numbers. */
 static const char java_heartbeat[] =
@@ -155,7 +155,7 @@ static void a_client_of_several_replicas_is_listed_once(void **state)
 static void members_of_a_large_group_are_listed_once_and_soon(void **state)
 {
     (void)state;
-    enum { CLIENTS = 8000, MEMBERS = 2 * CLIENTS, CPU_MS_MAX = 150 };
+    enum { CLIENTS = 8000, MEMBERS = 2 * CLIENTS, COMPARISONS_MAX = 50 * CLIENTS };
     struct harness *harness = harness_new(1);
     struct harness_pipe **pipes = mem_alloc(MEMBERS * sizeof(struct harness_pipe *));
     struct channels *channels = &harness_leader(harness)->broker.channels;
@@ -172,10 +172,10 @@ static void members_of_a_large_group_are_listed_once_and_soon(void **state)
                                        slice_text("G"), ids[client], 0, &group, &joined),
                          STATUS_OK);
     }
-    clock_t begin = clock();
+    size_t begin = comparison_count();
     harness_send(pipes[0], 38, 1, 0, NO_BODY, "consumerGroup", "G", NULL);
-    clock_t used = clock() - begin;
-    assert_in_range(used * 1000 / CLOCKS_PER_SEC, 0, CPU_MS_MAX);
+    size_t used = comparison_count() - begin;
+    assert_in_range(used, CLIENTS, COMPARISONS_MAX);
     const struct name_list list = {.count = CLIENTS, .names = ids};
     struct buf expected = {0};
     consumer_list_encode(&list, &expected);

@@ -3,9 +3,9 @@
 #include "tests/support/test.h"
 
 #include "tests/support/broker_expect.h"
+#include "tests/support/comparison_count.h"
 
 #include <stdio.h>
-#include <time.h>
 
 static struct harness *harness;
 static struct harness_pipe *pipe;
@@ -163,7 +163,7 @@ static void the_progress_of_all_groups_is_told(void **state)
 static void the_progress_of_many_groups_is_told_soon(void **state)
 {
     (void)state;
-    enum { GROUPS = 8000, CPU_MS_MAX = 700 };
+    enum { GROUPS = 8000, COMPARISONS_MAX = 50 * GROUPS };
     struct buf body = {0};
     char name[16];
     buf_put_text(&body, "{\"groupConfigList\":[");
@@ -181,15 +181,15 @@ static void the_progress_of_many_groups_is_told_soon(void **state)
         harness_commit(harness);
         expect_answer(pipe, 21, 0);
     }
-    clock_t begin = clock();
+    size_t begin = comparison_count();
     harness_send(pipe, 317, 22, 0, NO_BODY, "isOrder", "false", NULL);
-    clock_t used = clock() - begin;
+    size_t used = comparison_count() - begin;
     struct command answer = expect_answer(pipe, 22, 0);
     buf_clear(&body);
     buf_printf(&body, "\"totalDiff\":%d", 1 + 2 * GROUPS);
     buf_put_u8(&body, 0);
     assert_true(slice_contains(answer.body, (const char *)body.data));
-    assert_in_range(used * 1000 / CLOCKS_PER_SEC, 0, CPU_MS_MAX);
+    assert_in_range(used, GROUPS, COMPARISONS_MAX);
     buf_close(&body);
 }
 
