@@ -30,9 +30,16 @@ from tests.testkit.hosts import store_faults
 __all__ = ["BINARIES", "FEATURE_LEVEL", "METADATA_GROUP", "Cluster", "NotInTime", "has_record",
            "wait_for"]
 
+TCP_LISTEN = "0A"
 USERS_AND_GRPC_LEVEL = 3
 GRPC_SETTINGS = {"transactionTimeOut": 1000, "transactionCheckInterval": 2000,
                  "transactionRollbackGrace": 500, "recallMessageEnable": "true"}
+
+
+def _is_listening(port):
+    """Asks the kernel, because a probing connection would count against the server's bounds."""
+    with open("/proc/net/tcp", encoding="ascii") as table:
+        return any(f":{port:04X} 00000000:0000 {TCP_LISTEN} " in row for row in table)
 
 
 class Cluster(SecuredPart, HttpPart, RecordPart, processes.Cluster):
@@ -105,6 +112,12 @@ class Cluster(SecuredPart, HttpPart, RecordPart, processes.Cluster):
                 for node in self.nodes if self.running(node)
                 for group in self.group_names), seconds)
         super().wait_ready(seconds)
+        # A node opens its gRPC port after its last replica, so its groups may serve before that.
+        for node in self.nodes:
+            port = (self.settings | self.node_settings.get(node, {})).get("grpcServerPort")
+            if port and self.running(node):
+                wait_for(f"the gRPC port of node {node}", lambda port=port: _is_listening(port),
+                         seconds)
 
     def wait_applied(self):
         """Until every running replica has applied what was committed before this call."""
