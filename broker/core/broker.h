@@ -16,6 +16,7 @@
 #include "broker/core/metadata/retention.h"
 #include "broker/core/read/store_reads.h"
 #include "broker/core/replication/balancer.h"
+#include "broker/core/replication/commit_entry.h"
 #include "broker/core/replication/log_clock.h"
 #include "broker/core/replication/members.h"
 #include "broker/core/replication/progress.h"
@@ -169,6 +170,7 @@ struct broker {
     struct consumer_notices consumer_notices;
     struct client_calls client_calls;
     struct proposer proposer;
+    struct commit_batches commit_batches;
     struct progress progress;
     struct relay *relay;
     uint64_t leader_connection; /* Number of the newest one. */

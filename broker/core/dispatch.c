@@ -276,6 +276,9 @@ static enum status admit_and_process(struct broker *broker, const struct process
     struct channel *outer = broker->proposer.requester;
     body_scope_begin(&scope, request->command->body);
     broker->proposer.requester = request->channel;
+    if (request->channel->first_index == 0) {
+        request->channel->first_index = machine_applied_index(broker->machine);
+    }
     enum status status = admit(broker, processor, request, repeat);
     status = status == STATUS_OK ? request_check_fields(request) : status;
     if (status == STATUS_OK) {

@@ -201,7 +201,7 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
     timer_index_enter(machine, before_ms);
     status = status == STATUS_OK ? entry_reader_next(&reader, &operations[0]) : status;
     for (uint32_t ordinal = 0; status == STATUS_OK; ordinal++) {
-        const struct operation *operation = &operations[ordinal % 2];
+        struct operation *operation = &operations[ordinal % 2];
         struct operation *next = &operations[(ordinal + 1) % 2];
         status = entry_reader_next(&reader, next);
         if (status == STATUS_OK) {
@@ -212,6 +212,9 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
         backup_note_operation(machine, operation->type);
         bool numbered = status == STATUS_OK && next->type == OPERATION_SERIAL &&
                         machine->feature_level >= FEATURE_LEVEL_4;
+        if (numbered && next->serial.age_ms > 0 && operation->type == OPERATION_COMMIT) {
+            operation->commit.deadline_ms = 0; // Later commits may have overtaken a repeat.
+        }
         operation_apply(machine, operation, numbered ? &next->serial : NULL, &result);
         if (machine->events.on_result != NULL) {
             machine->events.on_result(machine->events.context, ordinal, operation, &result);

@@ -48,6 +48,13 @@ static bool trip_offsets(struct slice value, struct buf *out)
         offsets[i] = offsets_row_get(value, i);
     }
     offsets_row_encode(offsets, count, out);
+    if (value.size / 8 > count) {
+        buf_put_le64(out, (uint64_t)OFFSETS_END);
+    }
+    for (size_t at = 8 * ((size_t)count + 1); at < value.size; at += OFFSET_RESET_SIZE) {
+        const struct offset_reset reset = offset_reset_decode(value.data + at);
+        offset_reset_encode(&reset, buf_extend(out, OFFSET_RESET_SIZE));
+    }
     return true;
 }
 

@@ -92,6 +92,7 @@ struct channel {
     enum channel_place place;
     struct handover handover;
     uint64_t failed_logins;
+    uint64_t first_index;   /* The applied index at its first request. */
     uint64_t consumed_ms;   /* Monotonic time of its last pull or commit. */
     size_t promised;        /* Bytes of responses that are being prepared; see response_room.h. */
     bool stalled;           /* Of a remote one: its replica says that the client does not read. */

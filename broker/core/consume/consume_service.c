@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/consume/processors.h"
+#include "broker/core/consume/reset_notes.h"
 #include "broker/core/consume/untracked_readers.h"
 #include "broker/machine/consumers/soft_offsets.h"
 
@@ -53,6 +54,8 @@ static void on_close(struct broker *broker)
 {
     // Pops that had proposed an operation have already ended, along with that operation.
     pops_close(&broker->consume->pops);
+    reset_notes_trim(&broker->consume->reset_notes, 0);
+    map_close(&broker->consume->reset_notes);
 }
 
 const struct service consume_service = {on_open, on_turn,   NULL,    on_tick, NULL,

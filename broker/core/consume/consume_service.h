@@ -17,6 +17,7 @@ struct consume_state {
     struct pops pops;
     struct lock_leases leases;
     struct subscription_inquiries inquiries;
+    struct map reset_notes;
     enum pop_sweep pop_sweep;
     uint64_t readers_look_ms; /* Monotonic time of the next check by untracked_readers_tick(). */
 };

@@ -2,6 +2,7 @@
 
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/pop_subscribe.h"
+#include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/min_max.h"
 #include "common/remoting/codes.h"
@@ -43,13 +44,10 @@ void pop_watch_admit(struct broker *broker, const struct command *command, int64
 void pop_watch_on_result(struct broker *broker, const struct operation *operation)
 {
     struct pops *pops = &broker->consume->pops;
-    if (operation->type == OPERATION_OFFSET_SET) {
-        pops_on_topic_grown(pops, operation->offset_set.commit.topic);
-    }
-    for (uint32_t i = 0; operation->type == OPERATION_OFFSETS && i < operation->offsets.count;
-         i++) {
-        if (operation->offsets.commits[i].reset) {
-            pops_on_topic_grown(pops, operation->offsets.commits[i].topic);
+    for (uint32_t i = 0; i < operation_commit_count(operation); i++) {
+        const struct operation_commit told = operation_commit_at(operation, i);
+        if (told.sets || told.commit.reset) {
+            pops_on_topic_grown(pops, told.commit.topic);
         }
     }
 }

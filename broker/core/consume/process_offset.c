@@ -4,15 +4,16 @@
  * Source: ConsumerManageProcessor, AdminBrokerProcessor. */
 #include "broker/core/broker.h"
 #include "broker/core/config/settings_addresses.h"
-#include "broker/core/consume/offset_commit.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/queue_start.h"
+#include "broker/core/consume/reset_notes.h"
 #include "broker/core/positions/reverts.h"
 #include "broker/core/read/read_index.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/consumers/readers.h"
+#include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/body_heartbeat.h"
@@ -76,7 +77,8 @@ static int64_t within(struct broker *broker, const struct place_header *place,
         .queue_id = place->queue_id,
         .offset = queue->offset_next,
     };
-    enum status status = offset_commit_propose(broker, &commit, NULL);
+    enum status status =
+        commit_propose(broker, (struct operation_commit){.commit = commit}, &(struct waiter){0});
     (void)status; // Asked again, it is tried again.
     return queue->offset_next;
 }
@@ -157,18 +159,31 @@ static void report_owner(struct broker *broker, const struct request *request,
 }
 
 /* A stuck consumer reports, but does not pull. */
-static struct commit_source note_source(struct broker *broker, struct request *request,
-                                        const struct place_header *place, bool periodic)
+static void note_source(struct broker *broker, struct request *request,
+                        const struct place_header *place)
 {
-    struct commit_source source = {.periodic = periodic};
     const struct queue *queue = machine_queue_find(broker->machine, place->topic, place->queue_id);
     if (channel_consumes_in(request->channel, place->group) != NULL) {
-        source.oneway = request->to.oneway;
         request->channel->consumed_ms = clock_monotonic_ms(broker->ports->clock);
         queue_owner_note(&broker->traffic, place->group, queue, request->channel->id);
         report_owner(broker, request, place);
     }
-    return source;
+}
+
+/* A consumer has pulled past `popped`, the first message that its group has popped and not
+ * acknowledged. Going back there ends the deliveries, and the commit follows at once. */
+static enum status take_over(struct broker *broker, struct operation_commit told, int64_t popped,
+                             const struct waiter *waiter)
+{
+    told.at_once = told.sets = true;
+    struct operation_commit back = told;
+    back.commit.offset = popped;
+    told.sets = false;
+    enum { BOTH_SIZE = 4096 }; // In one entry, so that nobody sees the lower offset.
+    enum status status = proposer_begin(&broker->proposer, BOTH_SIZE, &(struct buf *){NULL});
+    status = status == STATUS_OK ? commit_propose(broker, back, &(struct waiter){0}) : status;
+    return status == STATUS_PENDING || status == STATUS_OK ? commit_propose(broker, told, waiter)
+                                                           : status;
 }
 
 enum status process_update_offset(struct broker *broker, struct request *request)
@@ -207,7 +222,7 @@ enum status process_update_offset(struct broker *broker, struct request *request
         (position_commit_is_stale(broker, &at) || revert_holds_back(broker, request, &at))) {
         return position_commit_ignore(broker, request, place.group);
     }
-    const struct commit_source source = note_source(broker, request, &place, periodic);
+    note_source(broker, request, &place);
     commit.group = place.group;
     commit.topic = place.topic;
     commit.queue_id = place.queue_id;
@@ -219,12 +234,17 @@ enum status process_update_offset(struct broker *broker, struct request *request
         commit.offset >= popped && periodic &&
         machine_offset_find(broker->machine, place.group, place.topic, place.queue_id, &stored) &&
         commit.offset < stored;
-    if (commit.offset > popped && !is_among_popped &&
-        machine_feature_level(broker->machine) >= FEATURE_LEVEL_2) {
-        return offset_take_over(broker, &commit, popped, &waiter);
-    }
-    return only_raises || is_among_popped ? offset_commit_propose(broker, &commit, &waiter)
-                                          : offset_set_propose(broker, &commit, source, &waiter);
+    const struct offset_state state = machine_offset_state(broker->machine, &commit);
+    const struct operation_commit told = {
+        .commit = commit,
+        .sets = !only_raises && !is_among_popped,
+        .at_once = !request->to.oneway || position_watch_is_new(broker, place.topic) ||
+                   channel_consumes_in(request->channel, place.group) == NULL,
+        .follows = reset_note_commit(broker, request, &commit, &state),
+    };
+    return commit.offset > popped && !is_among_popped && told.follows >= state.reset.index
+               ? take_over(broker, told, popped, &waiter)
+               : commit_propose(broker, told, &waiter);
 }
 
 enum status process_search_offset(struct broker *broker, struct request *request)

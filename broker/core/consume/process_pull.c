@@ -4,16 +4,17 @@
  * order. Source: PullMessageProcessor, PullMessageRequestHeader, PullSysFlag. */
 #include "broker/core/broker.h"
 #include "broker/core/consume/consume_service.h"
-#include "broker/core/consume/offset_commit.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/pull_check.h"
 #include "broker/core/consume/pull_look.h"
+#include "broker/core/consume/reset_notes.h"
 #include "broker/core/consume/suggestion.h"
 #include "broker/core/hooks.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/positions/reverts.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/stats/queue_owners.h"
+#include "broker/machine/consumers/soft_offsets.h"
 #include "common/remoting/body_heartbeat.h"
 
 #include <stdlib.h>
@@ -77,7 +78,8 @@ static enum status take_note(struct broker *broker, const struct pull *pull)
     struct pull *kept = mem_alloc(sizeof *kept);
     *kept = *pull;
     const struct waiter waiter = {.done = on_released, .to = pull->to, .context = kept};
-    enum status status = offset_commit_propose(broker, &commit, &waiter);
+    enum status status =
+        commit_propose(broker, (struct operation_commit){commit, .at_once = true}, &waiter);
     if (status != STATUS_PENDING) {
         free(kept);
     }
@@ -98,7 +100,8 @@ static bool begins_queue(const struct broker *broker, const struct pull_header *
 }
 
 /* What the pull says of how far its group is; the next one, or the periodic commit, repeats it. */
-static void commit_offset(struct broker *broker, const struct pull_header *header)
+static void commit_offset(struct broker *broker, const struct request *request,
+                          const struct pull_header *header, const struct offset_state *state)
 {
     bool commits = (header->sys_flag & PULL_COMMIT_OFFSET) != 0 && header->commit_offset >= 0;
     const struct offset_commit commit = {
@@ -110,7 +113,10 @@ static void commit_offset(struct broker *broker, const struct pull_header *heade
     if (!commits && !begins_queue(broker, header)) {
         return;
     }
-    offset_commit_carry(broker, &commit);
+    const struct operation_commit told = {
+        commit, .at_once = position_watch_is_new(broker, commit.topic),
+        .follows = reset_note_commit(broker, request, &commit, state)};
+    (void)(commit_propose(broker, told, &(struct waiter){.rides = true}) == STATUS_OK);
 }
 
 static enum status judge(struct broker *broker, struct request *request,
@@ -135,6 +141,19 @@ static enum status judge(struct broker *broker, struct request *request,
     pull->verdict = judgment.verdict;
     pull->target = judgment.target;
     return judgment.verdict == POSITION_UNKNOWN ? STATUS_SUBSCRIPTION_UNKNOWN : STATUS_OK;
+}
+
+static struct offset_state move_if_reset(struct broker *broker, const struct request *request,
+                                         const struct pull_header *header, struct pull *pull)
+{
+    const struct offset_commit at = {header->group, header->topic, .queue_id = header->queue_id};
+    const struct offset_state state = machine_offset_state(broker->machine, &at);
+    if (pull->verdict <= POSITION_TRUSTED &&
+        !reset_note_pull(broker, request->channel, header, &state)) {
+        pull->verdict = POSITION_MOVED;
+        pull->target = state.offset;
+    }
+    return state;
 }
 
 /* Whether the consumer holds messages from before the pull's offset, and drops them on
@@ -196,13 +215,14 @@ enum status process_pull(struct broker *broker, struct request *request)
     queue_owner_note(&broker->traffic, header.group,
                      machine_queue_find(broker->machine, header.topic, header.queue_id),
                      request->channel->id);
+    const struct offset_state state = move_if_reset(broker, request, &header, &pull);
+    // The commit is never delayed. Repeated later, it would undo a newer one.
+    if (!request->was_held && pull.verdict <= POSITION_TRUSTED) {
+        commit_offset(broker, request, &header, &state);
+    }
     status = take_note(broker, &pull);
     if (status == STATUS_PENDING) {
         return status;
-    }
-    // The commit is never delayed. Repeated later, it would undo a newer one.
-    if (status == STATUS_OK && !request->was_held && pull.verdict <= POSITION_TRUSTED) {
-        commit_offset(broker, &header);
     }
     if (status == STATUS_OK) {
         status = quota_admit_fetch(broker, request, header.group, header.topic);

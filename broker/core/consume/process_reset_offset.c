@@ -1,7 +1,7 @@
 /* INVOKE_BROKER_TO_RESET_OFFSET (222): where a group goes on in a topic, by time or by offset.
  *
  * The offsets change in the log, whether consumers run or not. Those that run learn it from their
- * next pull, which is answered with 21, and until then cannot commit (machine_offset.c).
+ * next pull, which is answered with 21, and until then cannot commit (offset_rule.h).
  * Source: AdminBrokerProcessor.resetOffset with useServerSideResetOffset. */
 #include "broker/core/broker.h"
 #include "broker/core/consume/processors.h"
@@ -116,19 +116,25 @@ static bool tell_member(struct broker *broker, const struct reset_call *call,
     return sent;
 }
 
-/* Members of a broadcasting group keep their own offsets, so each must be told. */
-static enum status tell_broadcasters(struct broker *broker, const struct reset_call *call)
+/* Members of a broadcasting group keep their own offsets, so each must be told. So is a C++ push
+ * consumer, which drops its prefetched messages in no other way. */
+static enum status tell_members(struct broker *broker, const struct reset_call *call)
 {
     const struct client_group *group =
         channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&call->group));
-    if (group == NULL || group->message_model != MODEL_BROADCASTING) {
+    if (group == NULL) {
         return STATUS_OK;
     }
     size_t count;
     bool all = true;
     struct membership **members = client_group_clients(group, &count);
     for (size_t i = 0; i < count; i++) {
-        all &= tell_member(broker, call, members[i]->channel);
+        struct channel *channel = members[i]->channel;
+        if (group->message_model == MODEL_BROADCASTING) {
+            all &= tell_member(broker, call, channel);
+        } else if (group->consume_type == CONSUME_PASSIVELY && channel->language == LANGUAGE_CPP) {
+            (void)tell_member(broker, call, channel); // The reset holds without it.
+        }
     }
     free(members);
     return all ? STATUS_OK : STATUS_OVERLOADED;
@@ -137,7 +143,7 @@ static enum status tell_broadcasters(struct broker *broker, const struct reset_c
 static void on_all_reset(struct broker *broker, struct several *several, enum status status)
 {
     struct reset_call *call = CONTAINER_OF(several, struct reset_call, several);
-    status = status == STATUS_OK          ? tell_broadcasters(broker, call)
+    status = status == STATUS_OK          ? tell_members(broker, call)
              : status == STATUS_REHEARSED ? STATUS_OK
                                           : status;
     if (status != STATUS_OK) {
@@ -222,6 +228,7 @@ enum status process_reset_offset(struct broker *broker, struct request *request)
         free(call);
         return status;
     }
+    progress_log_row(broker, header.group, header.topic); // Apply must know where the group was.
     propose(broker, call, header.group);
     return STATUS_PENDING;
 }

@@ -5,6 +5,7 @@
 #include "broker/core/config/dev_faults.h"
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/pull_look.h"
+#include "broker/core/consume/reset_notes.h"
 #include "broker/core/consume/suggestion.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/sieve.h"
@@ -335,6 +336,9 @@ static void count_delivered(struct broker *broker, const struct pull *pull,
         traffic_progress(&broker->traffic, name_slice(&pull->group), queue)->pulled =
             found->offset_next;
     }
+    reset_note_pulled(broker, pull->to.channel_id,
+                      &(struct offset_commit){name_slice(&pull->group), name_slice(&pull->topic),
+                                              pull->queue_id, .offset = found->offset_next});
 }
 
 static void answer(struct broker *broker, const struct pull *pull, const struct pull_found *found,

@@ -122,6 +122,7 @@ static void clone_offset(void *context, struct slice group, struct slice topic, 
         return; // After a refusal nothing is flushed any more, so there is no room either.
     }
     ASSERT(cloned->offsets->count < OFFSETS_MAX);
+    progress_log_row(cloned->broker, cloned->to, topic); // As before any reset.
     cloned->offsets->commits[cloned->offsets->count++] = (struct offset_commit){
         .group = cloned->to,
         .topic = topic,

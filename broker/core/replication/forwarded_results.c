@@ -119,7 +119,8 @@ enum status proposer_process_forwarded(struct broker *broker, struct request *re
         ASSERT(status == STATUS_OK);
         if (operation.type != OPERATION_SERIAL || logs) {
             refused.status = judge_forwarded(broker, operation.type, accepts);
-            logs = refused.status == STATUS_OK && !progress_absorbs(broker, &operation, repeats);
+            logs =
+                refused.status == STATUS_OK && !commit_absorbs(broker, &operation, repeats, entry);
         } // A serial is left out with its operation.
         if (!logs) {
             operation_result_encode(operation.type, &refused,

@@ -11,51 +11,16 @@ static bool hands_over(const struct broker *broker)
     return clock_monotonic_ms(broker->ports->clock) < broker->progress.hard_until_ms;
 }
 
-static bool forward(struct broker *broker, const struct offset_commit *commit)
-{
-    struct buf *entry;
-    if (proposer_begin(&broker->proposer, OPERATION_SIZE_ABOUT, &entry) != STATUS_OK) {
-        return false;
-    }
-    struct operation_progress progress;
-    progress.group = commit->group;
-    progress.topic = commit->topic;
-    progress.count = 1;
-    progress.queues[0].id = commit->queue_id;
-    progress.queues[0].offset = commit->offset;
-    entry_put_progress(entry, &progress);
-    proposer_add(&broker->proposer, &(struct waiter){0});
-    return true;
-}
-
 bool progress_take(struct broker *broker, const struct offset_commit *commit)
 {
-    if (!machine_has(broker->machine, CAPABILITY_GATHERED_OFFSETS) ||
-        !machine_offset_advances(broker->machine, commit)) {
+    if (!machine_has(broker->machine, CAPABILITY_GATHERED_OFFSETS)) {
         return false;
-    }
-    if (!broker_leads(broker)) {
-        return forward(broker, commit);
     }
     if (!broker_drives(broker) || hands_over(broker)) {
         return false;
     }
     soft_offset_raise(broker->machine, commit);
     return true;
-}
-
-bool progress_absorbs(struct broker *broker, const struct operation *operation, bool repeated)
-{
-    ASSERT(broker_leads(broker));
-    if (operation->type == OPERATION_OFFSET_SET) {
-        soft_offset_lower(broker->machine, &operation->offset_set.commit);
-    }
-    const struct operation_progress *progress = &operation->progress;
-    return operation->type == OPERATION_PROGRESS && !repeated && progress->count == 1 &&
-           progress_take(broker, &(struct offset_commit){.group = progress->group,
-                                                         .topic = progress->topic,
-                                                         .queue_id = progress->queues[0].id,
-                                                         .offset = progress->queues[0].offset});
 }
 
 /* Returns the cost in queues, or 0 if the proposer takes nothing now. */
@@ -76,6 +41,11 @@ static size_t propose_row(struct broker *broker, struct slice group, struct slic
         proposer_add(&broker->proposer, &(struct waiter){.forwarded_in_term = !hands_over(broker)});
     }
     return ROW_COST + progress.count;
+}
+
+void progress_log_row(struct broker *broker, struct slice group, struct slice topic)
+{
+    (void)propose_row(broker, group, topic);
 }
 
 static void propose_oldest(struct broker *broker, size_t budget)

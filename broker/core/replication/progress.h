@@ -16,14 +16,11 @@ struct progress {
     uint64_t hard_until_ms; /* See progress_harden(). */
 };
 
-/* Keeps a commit as a soft offset, or forwards it for that. Returns false if it has to be logged.
- */
+/* Keeps plain progress as a soft offset. Returns false if it has to be proposed. */
 bool progress_take(struct broker *broker, const struct offset_commit *commit);
 
-/* Call for each operation that a follower forwards, in their order. Returns true if it has become
- * a soft offset, and so is not to be logged. One that may be `repeated` is logged, since only apply
- * knows what came after its first attempt. */
-bool progress_absorbs(struct broker *broker, const struct operation *operation, bool repeated);
+/* Proposes the soft offsets of one consumer group and topic. */
+void progress_log_row(struct broker *broker, struct slice group, struct slice topic);
 
 /* Proposes all soft offsets, and keeps no new ones for a period. Call before a planned end of this
  * leader's service. */

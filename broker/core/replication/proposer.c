@@ -263,12 +263,17 @@ static bool has_batch_through(const struct list *batches, uint64_t number)
     return false;
 }
 
+bool proposer_has_batch_through(const struct proposer *proposer, uint64_t number)
+{
+    return has_batch_through(&proposer->ready, number) ||
+           has_batch_through(&proposer->proposed, number) ||
+           has_batch_through(&proposer->forwarded, number);
+}
+
 enum status proposer_respond_last(struct proposer *proposer, const struct request *request)
 {
     uint64_t last = request->channel->last_batch;
-    if (last != BATCH_RELAYED && !has_batch_through(&proposer->ready, last) &&
-        !has_batch_through(&proposer->proposed, last) &&
-        !has_batch_through(&proposer->forwarded, last)) {
+    if (last != BATCH_RELAYED && !proposer_has_batch_through(proposer, last)) {
         return STATUS_OK;
     }
     // Operations end in their order, and this one does not wait for company.

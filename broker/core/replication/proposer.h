@@ -105,6 +105,9 @@ void proposer_add(struct proposer *proposer, const struct waiter *waiter);
 /* Whether all that is ready may wait for further operations. */
 bool proposer_only_riders(const struct proposer *proposer);
 
+/* Whether the batch of this number, or an earlier one, has not ended. */
+bool proposer_has_batch_through(const struct proposer *proposer, uint64_t number);
+
 /* If operations of the request's channel are still under way, respond to the request once they have
  * ended, and return STATUS_PENDING. Otherwise STATUS_OK, or an error of proposer_begin(). */
 enum status proposer_respond_last(struct proposer *proposer, const struct request *request);

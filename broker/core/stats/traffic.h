@@ -37,10 +37,6 @@ uint64_t traffic_put_percentile(struct traffic *traffic, uint64_t now_ms, unsign
 /* What a consumer group last did with a queue at this replica. */
 struct queue_progress {
     int64_t pulled; /* The offset at which the consumer group's last pull ended. */
-    /* The consumer group's last explicit offset commit, which may not be applied yet. */
-    int64_t committed;
-    /* The highest offset committed as part of a pull, since the consumer group last went back. */
-    int64_t carried;
 };
 
 /* Returns a consumer group's progress in a queue, zeroed if it is new. The pointer is valid until

@@ -1,12 +1,12 @@
 /* Consumer offsets: per group and topic one row with the offsets of all its queues.
  *
- * An offset that was reset is held: running consumers go on committing where they were, which must
- * not undo it. A commit of the very offset shows that one has taken note, and ends that. */
+ * offset_rule.h decides what a commit or a reset does to them. */
 #include "broker/machine/consumers/backlog.h"
 #include "broker/machine/consumers/offset_row.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/state/feature.h"
 #include "broker/machine/state/item_store.h"
 
 #include <stdlib.h>
@@ -24,60 +24,68 @@ static struct offset_row *row_get(struct machine *machine, struct slice group,
 static int64_t row_at(const struct offset_row *row, int32_t queue_id);
 static void row_set(struct machine *machine, struct offset_row *row, int32_t queue_id,
                     int64_t after);
-static enum status commit_apply(struct machine *machine, const struct offset_commit *commit,
-                                bool bounded);
-
-void apply_offsets(struct machine *machine, const struct operation *operation,
-                   struct operation_result *result)
-{
-    const struct operation_offsets *offsets = &operation->offsets;
-    // Commits of many clients share an operation: one that is refused does not harm the others.
-    result->status = STATUS_OK;
-    uint32_t accepted = 0;
-    for (uint32_t i = 0; i < offsets->count; i++) {
-        enum status status =
-            commit_apply(machine, &offsets->commits[i], operation->version >= VERSION_SECOND);
-        if (status == STATUS_OK) {
-            accepted++;
-        } else if (result->status == STATUS_OK) {
-            result->status = status;
-        }
-    }
-    if (accepted > 0) {
-        result->status = STATUS_OK;
-    }
-}
 
 static bool held(int64_t stored)
 {
     return stored != OFFSET_NONE && (stored & OFFSET_HELD) != 0;
 }
 
-static int64_t offset_after(int64_t stored, const struct offset_commit *commit)
+struct offset_state offset_row_state(const struct offset_row *row, const struct queue *queue)
 {
-    if (commit->reset) {
-        return commit->offset | OFFSET_HELD;
+    int64_t stored = row == NULL ? OFFSET_NONE : row_at(row, queue->id);
+    struct offset_state state = {held(stored) ? stored & ~OFFSET_HELD : stored, queue->offset_next,
+                                 .held = held(stored)};
+    size_t at = (size_t)queue->id * OFFSET_RESET_SIZE;
+    if (row != NULL && at < row->resets.size) {
+        state.reset = offset_reset_decode(row->resets.data + at);
     }
-    if (held(stored)) {
-        return (commit->offset | OFFSET_HELD) == stored ? commit->offset : stored;
-    }
-    return commit->offset > stored ? commit->offset : stored;
+    return state;
 }
 
-/* Offsets of another group were copied to this one as they were, and may lie beyond the end, too.
- */
-static bool ends_reset(const struct machine *machine, const struct offset_commit *commit)
+static void row_put(struct machine *machine, struct offset_row *row, int32_t queue_id,
+                    const struct offset_state *state)
 {
-    int64_t target;
-    return machine_offset_held(machine, commit->group, commit->topic, commit->queue_id, &target) &&
-           target == commit->offset;
+    size_t at = (size_t)queue_id * OFFSET_RESET_SIZE;
+    while (state->reset.index != 0 && row->resets.size < at + OFFSET_RESET_SIZE) {
+        buf_put_le64(&row->resets, 0);
+    }
+    if (at < row->resets.size) {
+        offset_reset_encode(&state->reset, row->resets.data + at);
+    }
+    row_set(machine, row, queue_id, state->held ? state->offset | OFFSET_HELD : state->offset);
 }
 
-/* Bounded: a consumer that goes on where a queue ended that was deleted, or lost with its replicas,
- * must not leave its offset to the new one, whose messages it would skip. */
-static enum status commit_apply(struct machine *machine, const struct offset_commit *commit,
-                                bool bounded)
+uint32_t operation_commit_count(const struct operation *operation)
 {
+    return operation->type == OPERATION_OFFSETS ? operation->offsets.count
+           : operation->type == OPERATION_PROGRESS
+               ? operation->progress.count
+               : operation->type == OPERATION_OFFSET_SET || operation->type == OPERATION_COMMIT;
+}
+
+struct operation_commit operation_commit_at(const struct operation *operation, uint32_t i)
+{
+    const struct operation_progress *progress = &operation->progress;
+    switch (operation->type) {
+    case OPERATION_OFFSETS:
+        return (struct operation_commit){operation->offsets.commits[i], .at_once = true};
+    case OPERATION_OFFSET_SET:
+        return (struct operation_commit){operation->offset_set.commit, true,
+                                         operation->offset_set.deadline_ms, .at_once = true};
+    case OPERATION_PROGRESS:
+        return (struct operation_commit){.commit = {progress->group, progress->topic,
+                                                    progress->queues[i].id,
+                                                    .offset = progress->queues[i].offset}};
+    default:
+        return operation->commit;
+    }
+}
+
+static enum status commit_apply(struct machine *machine, const struct operation *operation,
+                                uint32_t i)
+{
+    const struct operation_commit told = operation_commit_at(operation, i);
+    const struct offset_commit *commit = &told.commit;
     struct topic *topic = topic_find(machine, commit->topic);
     if (topic == NULL) {
         return STATUS_TOPIC_UNKNOWN;
@@ -95,9 +103,17 @@ static enum status commit_apply(struct machine *machine, const struct offset_com
     if (commit->offset > OFFSET_MAX) {
         return STATUS_INVALID_ARGUMENT;
     }
-    int64_t end = bounded ? topic->queues[commit->queue_id].offset_next : OFFSET_MAX;
-    if (!commit->reset && commit->offset > end && !ends_reset(machine, commit)) {
-        return STATUS_OK;
+    struct queue *queue = &topic->queues[commit->queue_id];
+    struct offset_state state =
+        offset_row_state(row_find(machine, commit->group, commit->topic), queue);
+    if (operation->type == OPERATION_OFFSETS && operation->version < VERSION_SECOND) {
+        state.end = OFFSET_MAX;
+    }
+    uint64_t index = machine_has(machine, CAPABILITY_LASTING_RESETS) ? machine->entry_index : 0;
+    enum offset_verdict verdict = offset_rule(&state, &told, machine->meta.clock_ms, index);
+    if (verdict <= OFFSET_KEPT ||
+        (operation->type == OPERATION_PROGRESS && verdict != OFFSET_RAISED)) {
+        return verdict == OFFSET_LATE ? STATUS_STALE : STATUS_OK;
     }
     struct offset_row *row = row_get(machine, commit->group, topic, commit->queue_id);
     if (row == NULL) {
@@ -105,57 +121,32 @@ static enum status commit_apply(struct machine *machine, const struct offset_com
     }
     if (commit->reset) {
         offset_row_lower_soft(row, commit->queue_id, 0);
-        STATE_RAISE(offset_reset, machine, commit->group, commit->topic, commit->queue_id);
     }
-    int64_t before = row_at(row, commit->queue_id);
-    int64_t after = offset_after(held(before) || before <= end ? before : OFFSET_NONE, commit);
-    if (after != before) {
-        row_set(machine, row, commit->queue_id, after);
-        if (commit->reset) {
-            queue_report(machine, &topic->queues[commit->queue_id]);
-        }
+    row_put(machine, row, commit->queue_id, &state);
+    if (verdict == OFFSET_MOVED) {
+        STATE_RAISE(offset_reset, machine, commit->group, commit->topic, commit->queue_id);
+        queue_report(machine, queue);
     }
     return STATUS_OK;
 }
 
-void apply_offset_set(struct machine *machine, const struct operation *operation,
-                      struct operation_result *result)
+void apply_offsets(struct machine *machine, const struct operation *operation,
+                   struct operation_result *result)
 {
-    const struct operation_offset_set *set = &operation->offset_set;
-    const struct offset_commit *commit = &set->commit;
-    result->status = commit_apply(machine, commit, true);
-    struct offset_row *row = row_find(machine, commit->group, commit->topic);
-    if (result->status != STATUS_OK || row == NULL || commit->offset < 0) {
-        return;
+    // Commits of many clients share an operation: one that is refused does not harm the others.
+    result->status = STATUS_OK;
+    for (uint32_t i = 0; i < operation_commit_count(operation); i++) {
+        enum status status = commit_apply(machine, operation, i);
+        result->status = i == 0 || status == STATUS_OK ? status : result->status;
     }
-    int64_t stored = row_at(row, commit->queue_id);
-    if (held(stored) || commit->offset >= stored) {
-        return;
-    }
-    if (machine->meta.clock_ms > set->deadline_ms) {
-        result->status = STATUS_STALE; // Later commits may have overtaken it.
-        return;
-    }
-    STATE_RAISE(offset_reset, machine, commit->group, commit->topic, commit->queue_id);
-    row_set(machine, row, commit->queue_id, commit->offset);
-    queue_report(machine, &topic_find(machine, commit->topic)->queues[commit->queue_id]);
 }
 
 void apply_progress(struct machine *machine, const struct operation *operation,
                     struct operation_result *result)
 {
-    const struct operation_progress *progress = &operation->progress;
-    struct offset_row *row = row_find(machine, progress->group, progress->topic);
-    result->status = row == NULL ? STATUS_NOT_FOUND : STATUS_OK;
-    for (uint32_t i = 0; row != NULL && i < progress->count; i++) {
-        const struct offset_commit commit = {.group = progress->group,
-                                             .topic = progress->topic,
-                                             .queue_id = progress->queues[i].id,
-                                             .offset = progress->queues[i].offset};
-        if (machine_offset_advances(machine, &commit)) {
-            row_set(machine, row, commit.queue_id, commit.offset);
-        }
-    }
+    apply_offsets(machine, operation, result);
+    bool found = row_find(machine, operation->progress.group, operation->progress.topic) != NULL;
+    result->status = found ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
 enum status offset_move(struct machine *machine, struct slice group, struct topic *topic,
@@ -166,7 +157,9 @@ enum status offset_move(struct machine *machine, struct slice group, struct topi
         return STATUS_LIMIT;
     }
     offset_row_lower_soft(row, queue_id, offset);
-    row_set(machine, row, queue_id, offset);
+    struct offset_state state = offset_row_state(row, &topic->queues[queue_id]);
+    offset_follow(&state, offset, machine->entry_index);
+    row_put(machine, row, queue_id, &state);
     return STATUS_OK;
 }
 
@@ -179,7 +172,7 @@ void offsets_lower_to_ends(struct machine *machine)
         for (uint32_t i = 0; topic != NULL && i < row->count && i < topic->queue_count; i++) {
             int64_t end = topic->queues[i].offset_next;
             if (row->offsets[i] != OFFSET_NONE && (row->offsets[i] & ~OFFSET_HELD) > end) {
-                row_set(machine, row, (int32_t)i, end);
+                row_put(machine, row, (int32_t)i, &(struct offset_state){.offset = end});
             }
         }
     }
@@ -280,7 +273,8 @@ static void row_set(struct machine *machine, struct offset_row *row, int32_t que
     machine->offsets_held -= held(before);
     if (!list_linked(&row->dirty)) {
         list_append(&machine->offsets_dirty, &row->dirty);
-        machine->dirty_size += OFFSETS_ROW_OVERHEAD + (size_t)row->count * sizeof *row->offsets;
+        machine->dirty_size +=
+            OFFSETS_ROW_OVERHEAD + (size_t)row->count * sizeof *row->offsets + row->resets.size;
     }
 }
 
@@ -288,6 +282,7 @@ static void row_free(struct offset_row *row)
 {
     list_remove(&row->dirty);
     offset_row_free_soft(row);
+    buf_close(&row->resets);
     free(row->offsets);
     free(row);
 }
@@ -319,7 +314,21 @@ enum status offsets_load(struct machine *machine, struct slice key, struct slice
         row->offsets[i] = offsets_row_get(value, i);
         machine->offsets_held += held(row->offsets[i]);
     }
+    if (value.size / 8 > count) {
+        buf_put_slice(&row->resets, slice_from(value, 8 * ((size_t)count + 1)));
+    }
     return STATUS_OK;
+}
+
+static struct slice row_encode(const struct offset_row *row, struct buf *value)
+{
+    buf_clear(value);
+    offsets_row_encode(row->offsets, row->count, value);
+    if (row->resets.size > 0) {
+        buf_put_le64(value, (uint64_t)OFFSETS_END);
+        buf_put_slice(value, buf_slice(&row->resets));
+    }
+    return buf_slice(value);
 }
 
 void offsets_checkpoint(struct machine *machine, struct kv_batch *batch)
@@ -327,9 +336,7 @@ void offsets_checkpoint(struct machine *machine, struct kv_batch *batch)
     struct buf value = {0};
     for (struct list *node; (node = list_pop(&machine->offsets_dirty)) != NULL;) {
         const struct offset_row *row = CONTAINER_OF(node, struct offset_row, dirty);
-        buf_clear(&value);
-        offsets_row_encode(row->offsets, row->count, &value);
-        kv_batch_put(batch, slice_of(row->key, row->key_size), buf_slice(&value));
+        kv_batch_put(batch, row->node.key, row_encode(row, &value));
     }
     buf_close(&value);
 }
@@ -341,10 +348,7 @@ uint64_t offsets_hash(const struct machine *machine)
     MAP_FOREACH(node, &machine->offsets)
     {
         const struct offset_row *row = CONTAINER_OF(node, struct offset_row, node);
-        buf_clear(&value);
-        offsets_row_encode(row->offsets, row->count, &value);
-        hash +=
-            machine_item_hash(KEY_OFFSETS, slice_of(row->key, row->key_size), buf_slice(&value));
+        hash += machine_item_hash(KEY_OFFSETS, row->node.key, row_encode(row, &value));
     }
     buf_close(&value);
     return hash;
@@ -500,14 +504,6 @@ void machine_offsets_visit(const struct machine *machine,
                                          int32_t queue_id, int64_t offset),
                            void *context)
 {
-    MAP_FOREACH(node, &machine->offsets)
-    {
-        const struct offset_row *row = CONTAINER_OF(node, struct offset_row, node);
-        for (uint32_t i = 0; i < row->count; i++) {
-            if (row->offsets[i] != OFFSET_NONE) {
-                visit(context, row->group, row->topic, (int32_t)i,
-                      offset_row_shown(machine, row, (int32_t)i));
-            }
-        }
-    }
+    struct offsets_visitor visitor = {.machine = machine, .visit = visit, .context = context};
+    ASSERT(offsets_scan(machine, &(struct buf){0}, SIZE_MAX, visit_row, &visitor) == STATUS_OK);
 }

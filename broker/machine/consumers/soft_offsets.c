@@ -39,12 +39,14 @@ int64_t offset_row_shown(const struct machine *machine, const struct offset_row 
     return i64_max(logged & ~OFFSET_HELD, counts ? *soft : 0);
 }
 
-void offset_row_lower_soft(const struct offset_row *row, int32_t queue_id, int64_t offset)
+int64_t offset_row_lower_soft(const struct offset_row *row, int32_t queue_id, int64_t offset)
 {
     int64_t *soft = soft_at(row, queue_id);
+    int64_t former = soft == NULL ? 0 : *soft;
     if (soft != NULL) {
         *soft = i64_min(*soft, offset);
     }
+    return former;
 }
 
 void offset_row_free_soft(struct offset_row *row)
@@ -67,15 +69,26 @@ bool machine_offset_logged(const struct machine *machine, struct slice group, st
     return logged != OFFSET_NONE;
 }
 
-bool machine_offset_advances(const struct machine *machine, const struct offset_commit *commit)
+struct offset_state machine_offset_state(const struct machine *machine,
+                                         const struct offset_commit *at)
 {
-    int64_t logged =
-        logged_at(offset_row_find(machine, commit->group, commit->topic), commit->queue_id);
-    if (logged == OFFSET_NONE || (logged & OFFSET_HELD) != 0 || commit->offset <= logged) {
-        return false;
-    }
+    return offset_row_state(offset_row_find(machine, at->group, at->topic),
+                            machine_queue_find(machine, at->topic, at->queue_id));
+}
+
+enum offset_verdict machine_offset_foresee(const struct machine *machine,
+                                           const struct operation_commit *told)
+{
+    const struct offset_commit *commit = &told->commit;
     const struct queue *queue = machine_queue_find(machine, commit->topic, commit->queue_id);
-    return queue != NULL && commit->offset <= queue->offset_next;
+    if (queue == NULL || commit->offset < 0 || commit->offset > queue->offset_next) {
+        return OFFSET_CHANGED; // Apply may know more of the queue by then.
+    }
+    const struct offset_row *row = offset_row_find(machine, commit->group, commit->topic);
+    struct offset_state state = offset_row_state(row, queue);
+    int64_t shown = offset_row_shown(machine, row, queue->id);
+    state.offset = told->sets && commit->offset < shown ? shown : state.offset;
+    return offset_rule(&state, told, 0, machine->meta.applied_index + 1);
 }
 
 void soft_offset_raise(struct machine *machine, const struct offset_commit *commit)
@@ -97,10 +110,11 @@ void soft_offset_raise(struct machine *machine, const struct offset_commit *comm
     }
 }
 
-void soft_offset_lower(struct machine *machine, const struct offset_commit *commit)
+int64_t soft_offset_lower(struct machine *machine, const struct offset_commit *commit)
 {
-    offset_row_lower_soft(offset_row_find(machine, commit->group, commit->topic), commit->queue_id,
-                          commit->offset);
+    const struct offset_row *row = offset_row_find(machine, commit->group, commit->topic);
+    int64_t former = offset_row_lower_soft(row, commit->queue_id, commit->offset);
+    return former > 0 && row->soft->era == machine->soft_era ? former : 0;
 }
 
 bool soft_offsets_oldest(const struct machine *machine, struct slice *group, struct slice *topic)

@@ -36,7 +36,8 @@ enum lite_seek_action {
     LITE_SEEK_SET = 0,
     /* Sets the offset, and ignores commits until the consumer commits exactly this offset. */
     LITE_SEEK_RESET = 1,
-    /* A consumer's commit. Fails with STATUS_INVALID_ARGUMENT beyond the queue's end. */
+    /* A consumer's commit. Fails with STATUS_INVALID_ARGUMENT beyond the queue's end. `token` is
+     * `follows` of struct operation_commit. */
     LITE_SEEK_COMMIT = 2,
 };
 

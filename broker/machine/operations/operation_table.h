@@ -173,6 +173,16 @@ struct operation_offset_set {
     uint64_t deadline_ms;
 };
 
+#define FOLLOWS_EVERY_RESET ((uint64_t)INT64_MAX)
+
+struct operation_commit {
+    struct offset_commit commit;
+    bool sets;            /* It may lower the offset, */
+    uint64_t deadline_ms; /* up to this log time. */
+    bool at_once;         /* It must not become a soft offset. */
+    uint64_t follows;     /* The index of the last reset that its sender has followed; or 0. */
+};
+
 enum { OFFSETS_MAX = 1024 };
 struct operation_offsets {
     uint32_t count;
@@ -596,7 +606,7 @@ struct operation_receipts {
     OWN(OFFSET_SET, 27, offset_set, "A consumer offset that may be lower than the stored one.",    \
         (LOWER_COMMITS, 1, 1, CLIENT, HELD, NONE, LAX | CONSUMES,                                  \
          ABOUT(GROUP, offset_set.commit.group)),                                                   \
-        apply_offset_set, foresee_nothing, any_body,                                               \
+        apply_offsets, foresee_nothing, any_body,                                                  \
         MAP, TEXT(offset_set.commit.group, GROUP_NAME_MAX),                                        \
         TEXT(offset_set.commit.topic, TOPIC_NAME_DERIVED_MAX), INT(offset_set.commit.queue_id),    \
         INT(offset_set.commit.offset), INT(offset_set.deadline_ms))                                \
@@ -785,7 +795,14 @@ struct operation_receipts {
         apply_progress, foresee_nothing, any_body,                                                 \
         MAP, TEXT(progress.group, GROUP_NAME_MAX), TEXT(progress.topic, TOPIC_NAME_DERIVED_MAX),   \
         LIST(progress.queues, progress.count, INT(progress.queues[0].id),                          \
-             INT(progress.queues[0].offset)))
+             INT(progress.queues[0].offset)))                                                      \
+    OWN(COMMIT, 92, commit, "A consumer offset, with what is known of its sender.",                \
+        (LASTING_RESETS, 1, 1, CLIENT, HELD, NONE, CONSUMES, ABOUT(GROUP, commit.commit.group)),   \
+        apply_offsets, foresee_nothing, any_body,                                                  \
+        MAP, TEXT(commit.commit.group, GROUP_NAME_MAX),                                            \
+        TEXT(commit.commit.topic, TOPIC_NAME_DERIVED_MAX), INT(commit.commit.queue_id),            \
+        INT(commit.commit.offset), INT(commit.sets), INT(commit.at_once), INT(commit.deadline_ms), \
+        INT(commit.follows))
 
 /* Lists of fields that several rows of OPERATION_TABLE share. */
 // NOLINTBEGIN(bugprone-macro-parentheses): these are paths of members.

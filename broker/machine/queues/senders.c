@@ -196,9 +196,10 @@ bool senders_answer(struct machine *machine, const struct serial *serial, enum o
         result->repeated = true;
     } else if (serial->sequence < settled || is_blind_to(machine, serial)) {
         result->status = STATUS_SERIAL_FORGOTTEN;
-    } else if (type == OPERATION_PROGRESS && has_later_result(sender, serial->sequence)) {
+    } else if ((type == OPERATION_PROGRESS || type == OPERATION_COMMIT) &&
+               has_later_result(sender, serial->sequence)) {
         // A leader took the first attempt without logging it. Applied now, it could undo a rewind.
-        result->status = STATUS_OK;
+        result->status = type == OPERATION_COMMIT ? STATUS_SERIAL_FORGOTTEN : STATUS_OK;
     } else if (serial->probe) {
         result->status = STATUS_NOT_STORED;
         senders_record(machine, serial, type, result);

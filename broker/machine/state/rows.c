@@ -296,11 +296,28 @@ void offsets_row_encode(const int64_t *offsets, uint32_t count, struct buf *out)
 
 enum status offsets_row_decode(struct slice value, uint32_t *count)
 {
-    if (value.size % 8 != 0 || value.size / 8 > QUEUES_PER_TOPIC_MAX) {
-        return STATUS_CORRUPT;
+    size_t words = value.size / 8;
+    for (*count = 0; *count < words && offsets_row_get(value, *count) != OFFSETS_END; ++*count) {
     }
-    *count = (uint32_t)(value.size / 8);
-    return STATUS_OK;
+    size_t rest = *count == words ? 0 : value.size - 8 * ((size_t)*count + 1);
+    return value.size % 8 != 0 || *count > QUEUES_PER_TOPIC_MAX || rest % OFFSET_RESET_SIZE != 0 ||
+                   rest / OFFSET_RESET_SIZE > *count
+               ? STATUS_CORRUPT
+               : STATUS_OK;
+}
+
+void offset_reset_encode(const struct offset_reset *reset, uint8_t *out)
+{
+    le64_put(out, reset->index);
+    le64_put(out + 8, reset->followed_index);
+    le64_put(out + 16, (uint64_t)reset->from);
+    le64_put(out + 24, (uint64_t)reset->to);
+}
+
+struct offset_reset offset_reset_decode(const uint8_t *bytes)
+{
+    return (struct offset_reset){le64_get(bytes), le64_get(bytes + 8),
+                                 (int64_t)le64_get(bytes + 16), (int64_t)le64_get(bytes + 24)};
 }
 
 int64_t offsets_row_get(struct slice value, uint32_t queue_id)

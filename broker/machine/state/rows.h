@@ -60,6 +60,19 @@ void offsets_row_encode(const int64_t *offsets, uint32_t count, struct buf *out)
 WARN_UNUSED enum status offsets_row_decode(struct slice value, uint32_t *count);
 int64_t offsets_row_get(struct slice value, uint32_t queue_id);
 
+/* An operator's last reset; zeroed if there was none. */
+struct offset_reset {
+    uint64_t index;          /* Of its log entry, */
+    uint64_t followed_index; /* and of the first commit by a consumer that followed it; or 0. */
+    int64_t from;
+    int64_t to;
+};
+
+/* From feature level 7 on, OFFSETS_END and a reset for each of the first queues may follow. */
+enum { OFFSETS_END = -2, OFFSET_RESET_SIZE = 32 };
+void offset_reset_encode(const struct offset_reset *reset, uint8_t *out);
+struct offset_reset offset_reset_decode(const uint8_t *bytes);
+
 struct lock_row {
     uint64_t until_ms;
     struct slice client; /* At most NAME_MAX_SIZE bytes. */

@@ -556,6 +556,11 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
     case OPERATION_OFFSET_SET:
         apply_offset_set(group, &operation->offset_set);
         return;
+    case OPERATION_COMMIT:
+        apply_offset_set(group, &(struct operation_offset_set){
+                                    operation->commit.commit,
+                                    operation->commit.sets ? operation->commit.deadline_ms : 0});
+        return;
     case OPERATION_POP:
         ledger_apply_pop(group, &operation->pop);
         return;

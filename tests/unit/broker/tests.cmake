@@ -8,6 +8,7 @@ raftmq_unit_test(broker/core/produce/send_repeat SOURCES ${HARNESS} LINK raftmq_
 raftmq_unit_test(broker/core/consume/pull SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/lower_commit SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/progress SOURCES ${HARNESS} LINK raftmq_core)
+raftmq_unit_test(broker/core/consume/commit_stories SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/lock_leases SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/own_positions SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/parked_pulls SOURCES ${HARNESS} LINK raftmq_core)

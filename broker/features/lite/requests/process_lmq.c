@@ -4,6 +4,7 @@
  * PullMessageProcessor, LmqTopicConfigManager and LmqConsumerOffsetManager. */
 #include "broker/core/access/access.h"
 #include "broker/core/consume/pull_check.h"
+#include "broker/core/consume/reset_notes.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/positions/positions.h"
 #include "broker/core/positions/reverts.h"
@@ -37,6 +38,7 @@ struct lmq_pull {
     struct name guarded;
     struct name group;
     int64_t offset;
+    bool missed_reset;
     struct puller puller;
     struct read_index read;
     uint32_t messages_max;
@@ -134,6 +136,14 @@ static bool commit_is_stale(struct broker *broker, const struct request *request
     return position_commit_is_stale(broker, &at) || revert_holds_back(broker, request, &at);
 }
 
+static uint64_t follows(struct broker *broker, const struct request *request,
+                        const struct operation_lite *commit, const struct offset_state *state)
+{
+    struct offset_commit at = {commit->group, .offset = commit->offset};
+    (void)command_find(request->command, "topic", &at.topic);
+    return reset_note_commit(broker, request, &at, state);
+}
+
 /* --- Pulls -------------------------------------------------------------------------------- */
 
 static void pull_free(struct lmq_pull *pull)
@@ -162,6 +172,9 @@ static void respond(struct broker *broker, struct lmq_pull *pull, int32_t code, 
     command_add_i64(&response, "minOffset", pull->first, &numbers);
     command_add_i64(&response, "maxOffset", pull->end, &numbers);
     response.body = body;
+    reset_note_pulled(broker, pull->wait.to.channel_id,
+                      &(struct offset_commit){name_slice(&pull->group), name_slice(&pull->topic),
+                                              .offset = pull->next});
     broker_reply(broker, &pull->wait.to, &response);
     buf_close(&numbers);
     pull_free(pull);
@@ -382,7 +395,7 @@ static bool attempt_pull(struct broker *broker, void *context)
     if (status != STATUS_OK ||
         !access_may_still_consume(broker, &pull->wait.to, &pull->guarded, &pull->group)) {
         fail(broker, pull, status != STATUS_OK ? status : STATUS_DENIED);
-    } else if (cursor.moved) {
+    } else if (cursor.moved || (pull->missed_reset && pull->offset != cursor.offset)) {
         follow_reset(broker, pull, place, cursor.offset);
     } else if (judgment.verdict > POSITION_TRUSTED) {
         pull->next = judgment.target;
@@ -444,20 +457,30 @@ static enum status find_filter(struct broker *broker, struct request *request,
 /* Commits the offset that a pull request carries, but only if that advances the consumer group's
  * offset. */
 static enum status note_progress(struct broker *broker, const struct request *request,
-                                 const struct operation_lite *seek)
+                                 const struct pull_header *header, struct operation_lite *seek,
+                                 struct lmq_pull *pull)
 {
     struct lite_queue queue;
     struct lite_cursor cursor;
     enum status status =
         lite_cursor_read(broker->machine, (struct lite_place){seek->topic, seek->names},
                          seek->group, &queue, &cursor);
-    if (status == STATUS_OK && !cursor.moved && seek->offset > cursor.offset &&
-        seek->offset <= queue.next && !commit_is_stale(broker, request, seek, &cursor)) {
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? machine_index_status(broker->machine) : status;
+    }
+    const struct offset_state state = lite_offset_state(&queue, &cursor);
+    pull->missed_reset = !reset_note_pull(broker, request->channel, header, &state);
+    if ((header->sys_flag & PULL_COMMIT_OFFSET) == 0 || request->was_held) {
+        return STATUS_OK;
+    }
+    seek->offset = header->commit_offset;
+    seek->token = follows(broker, request, seek, &state);
+    if (!cursor.moved && seek->offset > cursor.offset && seek->offset <= queue.next &&
+        !commit_is_stale(broker, request, seek, &cursor)) {
         // A failure is harmless, because the next pull carries the offset again.
         (void)propose_commit(broker, *seek, NULL);
     }
-    return status == STATUS_OK || status == STATUS_NOT_FOUND ? machine_index_status(broker->machine)
-                                                             : status;
+    return machine_index_status(broker->machine);
 }
 
 /* Checks that the pull is allowed, and finds its filter. `parent` is empty for an LMQ. The caller
@@ -491,15 +514,12 @@ static enum status check_pull(struct broker *broker, struct request *request,
  * delayed comes here again, and must not repeat its commit. */
 static enum status admit_pull(struct broker *broker, struct request *request,
                               const struct pull_header *header, struct operation_lite *seek,
-                              const struct lmq_pull *pull)
+                              struct lmq_pull *pull)
 {
     request->channel->consumed_ms = clock_monotonic_ms(broker->ports->clock);
-    if ((header->sys_flag & PULL_COMMIT_OFFSET) != 0 && !request->was_held) {
-        seek->offset = header->commit_offset;
-        enum status status = note_progress(broker, request, seek);
-        if (status != STATUS_OK) {
-            return status;
-        }
+    enum status status = note_progress(broker, request, header, seek, pull);
+    if (status != STATUS_OK) {
+        return status;
     }
     return quota_admit_fetch(broker, request, header->group, name_slice(&pull->guarded));
 }
@@ -580,6 +600,8 @@ static enum status update_offset(struct broker *broker, struct request *request,
                             "offset %" PRId64 " is beyond the end of the LMQ, %" PRId64, on->offset,
                             queue.next);
     }
+    const struct offset_state state = lite_offset_state(&queue, &cursor);
+    on->token = follows(broker, request, on, &state);
     // If the queue does not exist, the offset can only be 0, so STATUS_NOT_FOUND counts as success.
     return propose_commit(broker, *on, &(struct waiter){.done = reply_deleted, .to = request->to});
 }

@@ -5,6 +5,7 @@
  * message count against the retry limit. A receipt handle stays valid until its message is popped
  * again. */
 #include "broker/features/lite/state/lite_internal.h"
+#include "broker/machine/state/feature.h"
 
 /* Moves the cursor forward by `steps` offsets, and then past any acknowledged messages that
  * follow. */
@@ -123,6 +124,7 @@ static enum status cursor_pop(struct machine *machine, const struct operation *o
     }
     cursor.attempt = pop->token;
     cursor.moved = false;
+    cursor.reset = (struct offset_reset){0};
     write_for(machine, operation, &cursor);
     return STATUS_OK;
 }
@@ -189,12 +191,21 @@ static enum status cursor_seek(struct machine *machine, const struct operation *
     if (seek->action == LITE_SEEK_COMMIT && seek->offset > queue.next) {
         return STATUS_INVALID_ARGUMENT;
     }
-    if (seek->action == LITE_SEEK_COMMIT && cursor.moved && seek->offset != cursor.offset) {
-        // Ignore the commit, because the consumer has not learned of the offset reset yet.
+    const struct operation_commit told = {
+        .commit = {.offset = seek->offset < queue.next ? seek->offset : queue.next,
+                   .reset = seek->action == LITE_SEEK_RESET},
+        .sets = true,
+        .follows = seek->token,
+    };
+    struct offset_state state = seek->action == LITE_SEEK_SET
+                                    ? (struct offset_state){.end = queue.next}
+                                    : lite_offset_state(&queue, &cursor);
+    uint64_t index = machine_has(machine, CAPABILITY_LASTING_RESETS) ? machine->entry_index : 0;
+    if (offset_rule(&state, &told, 0, index) == OFFSET_IGNORED) {
         return STATUS_OK;
     }
-    cursor = (struct lite_cursor){.moved = seek->action == LITE_SEEK_RESET,
-                                  .offset = seek->offset < queue.next ? seek->offset : queue.next};
+    cursor =
+        (struct lite_cursor){.moved = state.held, .reset = state.reset, .offset = state.offset};
     write_for(machine, operation, &cursor);
     lite_wake(machine, place, seek->group);
     return STATUS_OK;

@@ -405,6 +405,9 @@ enum status lite_cursor_get(const struct machine *machine, struct lite_place pla
     if (status != STATUS_OK || of_deletion != STATUS_OK) {
         return status == STATUS_OK || status == STATUS_NOT_FOUND ? of_deletion : status;
     }
+    bool was_reset = value.size == CURSOR_SIZE + OFFSET_RESET_SIZE ||
+                     value.size == CURSOR_SIZE + 1 + OFFSET_RESET_SIZE;
+    value.size -= was_reset ? OFFSET_RESET_SIZE : 0;
     bool moved = value.size == CURSOR_SIZE + 1;
     value.size -= moved;
     if (value.size < CURSOR_SIZE || value.size > CURSOR_SIZE + LITE_WINDOW * SLOT_SIZE ||
@@ -416,6 +419,9 @@ enum status lite_cursor_get(const struct machine *machine, struct lite_place pla
     }
     cursor->stored = true;
     cursor->moved = moved;
+    if (was_reset) {
+        cursor->reset = offset_reset_decode(value.data + CURSOR_SIZE + moved);
+    }
     cursor->offset = (int64_t)le64_get(value.data + 8);
     cursor->attempt = le64_get(value.data + 16);
     cursor->version = le64_get(value.data + 24);
@@ -455,6 +461,11 @@ void lite_cursor_write(struct machine *machine, struct lite_place place, struct 
     if (cursor->moved) {
         ASSERT(cursor->count == 0);
         *slot++ = 1;
+    }
+    if (cursor->reset.index != 0) {
+        ASSERT(cursor->count == 0);
+        offset_reset_encode(&cursor->reset, slot);
+        slot += OFFSET_RESET_SIZE;
     }
     struct key key = lite_key_cursor(place, group);
     paged_put(machine, key_slice(&key), slice_of(value, (size_t)(slot - value)));

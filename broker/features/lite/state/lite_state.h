@@ -9,6 +9,7 @@
 #define BROKER_FEATURES_LITE_STATE_LITE_STATE_H
 
 #include "broker/features/lite/state/lite_totals.h"
+#include "broker/machine/consumers/offset_rule.h"
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/machine.h"
 #include "broker/machine/paged/paged.h"
@@ -112,7 +113,8 @@ struct lite_cursor {
     bool stored;
     /* The offset was reset, and no pulling consumer has arrived at the new offset yet. */
     bool moved;
-    int64_t offset; /* The first offset that is not acknowledged. */
+    struct offset_reset reset; /* Zeroed by a pop. */
+    int64_t offset;            /* The first offset that is not acknowledged. */
     /* The log position of the cursor's last change, or of the queue's creation if it has none. */
     uint64_t version;
     /* The deliveries of the message at `offset` that count against the retry limit. */
@@ -127,6 +129,12 @@ struct lite_cursor {
         uint64_t due_ms;
     } slots[LITE_WINDOW];
 };
+
+static inline struct offset_state lite_offset_state(const struct lite_queue *queue,
+                                                    const struct lite_cursor *cursor)
+{
+    return (struct offset_state){cursor->offset, queue->next, cursor->moved, cursor->reset};
+}
 
 /* Reads a lite queue and a consumer group's cursor in it. Returns STATUS_NOT_FOUND if there is no
  * such queue. */

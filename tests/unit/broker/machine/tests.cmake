@@ -14,6 +14,7 @@ raftmq_unit_test(broker/machine/released_logs LINK raftmq_machine
 raftmq_unit_test(broker/machine/replay LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/machine LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/topics LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
+raftmq_unit_test(broker/machine/offset_rule LINK raftmq_machine)
 raftmq_unit_test(broker/machine/offsets LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/keys LINK raftmq_machine SOURCES ${MACHINE_DRIVER})
 raftmq_unit_test(broker/machine/outcome_columns LINK raftmq_machine SOURCES ${MACHINE_DRIVER})

@@ -388,7 +388,9 @@ static void a_commit_that_a_failover_delays_does_not_rewind(void **state)
 {
     (void)state;
     const struct consumer before = join(&harness->replicas[1], "Own", "CONSUME_PASSIVELY");
+    harness->replicas[1].forsaken = true;
     send_commit(before, "T", 6);
+    harness->replicas[1].forsaken = false;
     send_commit(own, "T", 9);
     harness_commit(harness);
     assert_int_equal(stored(own, "T"), 9);

@@ -1,0 +1,121 @@
+#include "broker/core/consume/reset_notes.h"
+
+#include "broker/core/broker.h"
+#include "broker/core/consume/consume_service.h"
+#include "common/base/min_max.h"
+#include "common/remoting/body_heartbeat.h"
+#include "common/remoting/codes.h"
+
+#include <stdlib.h>
+
+enum { NOTES_MAX = 256 * 1024 };
+
+struct note {
+    struct map_node node;
+    uint64_t key[4];
+    struct since_reset {
+        uint64_t index; /* Of the reset. */
+        bool followed;
+        int64_t first; /* The range that was pulled. */
+        int64_t end;
+        int64_t carried; /* In the first pull. A hung consumer goes on committing this offset. */
+    } since;
+};
+
+void reset_notes_trim(struct map *notes, size_t count)
+{
+    while (notes->count > count) {
+        struct map_node *node = map_first(notes);
+        map_remove(notes, node);
+        free(CONTAINER_OF(node, struct note, node));
+    }
+}
+
+/* Begins a note for this reset if there is none. Without a reset it only looks one up. */
+static struct since_reset *note_of(struct broker *broker, uint64_t channel_id,
+                                   const struct offset_commit *at, const struct offset_reset *reset)
+{
+    struct map *notes = &broker->consume->reset_notes;
+    const uint64_t key[] = {channel_id, map_hash(at->group), map_hash(at->topic),
+                            (uint32_t)at->queue_id};
+    struct map_node *node = map_find(notes, slice_of(key, sizeof key));
+    if (node == NULL && reset == NULL) {
+        return NULL;
+    }
+    struct note *note = node ? CONTAINER_OF(node, struct note, node) : mem_zalloc(sizeof *note);
+    if (node == NULL) {
+        reset_notes_trim(notes, NOTES_MAX - 1);
+        map_put(notes, &note->node, slice_of(memcpy(note->key, key, sizeof key), sizeof key));
+    }
+    if (reset != NULL && note->since.index != reset->index) {
+        note->since = (struct since_reset){.index = reset->index, .first = INT64_MAX};
+    }
+    return &note->since;
+}
+
+/* Until one consumer has followed, a new connection may be that of a consumer which reconnects. */
+static bool may_have_run_before(const struct channel *channel, const struct offset_reset *reset)
+{
+    return reset->followed_index == 0 || channel->first_index < reset->followed_index;
+}
+
+/* Asks the group, since a consumer that reconnects commits before it sends a heartbeat. */
+static bool pushes(const struct broker *broker, struct slice group)
+{
+    const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
+    return members != NULL && members->consume_type != CONSUME_ACTIVELY;
+}
+
+bool reset_note_pull(struct broker *broker, const struct channel *channel,
+                     const struct pull_header *pull, const struct offset_state *state)
+{
+    const struct offset_reset *reset = &state->reset;
+    if (reset->index == 0 || (state->held && pull->offset != state->offset)) {
+        return true;
+    }
+    const struct offset_commit at = {pull->group, pull->topic, .queue_id = pull->queue_id};
+    struct since_reset *since = note_of(broker, channel->id, &at, reset);
+    if (since->first == INT64_MAX && !since->followed) {
+        // Only push consumers carry commits, and they never choose their own position.
+        bool carries = (pull->sys_flag & PULL_COMMIT_OFFSET) != 0;
+        if (carries && offset_undoes(reset, pull->offset) &&
+            offset_undoes(reset, pull->commit_offset)) {
+            // A new one may have its own offset store, and must not be made to skip.
+            return pull->offset < reset->to && !may_have_run_before(channel, reset);
+        }
+        since->carried = carries ? pull->commit_offset : -1;
+        since->end = pull->offset;
+    }
+    since->first = i64_min(since->first, pull->offset);
+    return true;
+}
+
+void reset_note_pulled(struct broker *broker, uint64_t channel_id, const struct offset_commit *next)
+{
+    struct since_reset *since =
+        broker->consume->reset_notes.count == 0 ? NULL : note_of(broker, channel_id, next, NULL);
+    if (since != NULL) {
+        since->end = i64_max(since->end, next->offset);
+    }
+}
+
+uint64_t reset_note_commit(struct broker *broker, const struct request *request,
+                           const struct offset_commit *commit, const struct offset_state *state)
+{
+    const struct channel *channel = request->channel;
+    const struct offset_reset *reset = &state->reset;
+    if (channel->consumed_ms == 0 && !position_commit_is_consumers(request, commit->group)) {
+        return FOLLOWS_EVERY_RESET; // A tool's.
+    }
+    if (reset->index == 0) {
+        return 0;
+    }
+    struct since_reset *since = note_of(broker, channel->id, commit, reset);
+    int64_t offset = commit->offset;
+    bool agrees = state->held ? offset == state->offset : !offset_undoes(reset, offset);
+    bool was_pulled = offset > since->first && offset <= since->end && offset != since->carried;
+    bool is_new = !may_have_run_before(channel, reset) && !pushes(broker, commit->group) &&
+                  request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET;
+    since->followed = since->followed || agrees || was_pulled;
+    return since->followed || is_new ? reset->index : 0;
+}

@@ -1,0 +1,25 @@
+/* Decides whether a consumer's commit needs an entry in the log, and writes it. Loop thread only.
+ */
+#ifndef BROKER_CORE_REPLICATION_COMMIT_ENTRY_H
+#define BROKER_CORE_REPLICATION_COMMIT_ENTRY_H
+
+#include "broker/core/replication/proposer.h"
+
+/* The numbers of the last batches with commits. Queues that share a slot only cause more entries.
+ */
+enum { COMMIT_SLOTS = 1024 };
+struct commit_batches {
+    uint64_t numbers[COMMIT_SLOTS];
+};
+
+/* Returns STATUS_PENDING if the waiter will be called, and STATUS_OK if no entry is needed. Errors:
+ * those of proposer_begin(); STATUS_NO_LEADER for a lower offset at a replica that is cut off. */
+WARN_UNUSED enum status commit_propose(struct broker *broker, struct operation_commit told,
+                                       const struct waiter *waiter);
+
+/* The leader calls this for each forwarded operation, before it adds that to `entry`. Returns true
+ * to leave it out. Only apply can judge one that may be `repeated`. */
+bool commit_absorbs(struct broker *broker, const struct operation *operation, bool repeated,
+                    struct buf *entry);
+
+#endif

@@ -1,0 +1,390 @@
+/* What consumers' requests make of an offset. Each story runs with its consumers at the leader and
+ * at a follower, and in a queue and an LMQ. It begins with 400 messages and no offset. */
+#include "common/remoting/codes.h"
+#include "tests/support/broker_expect.h"
+
+#include <stdio.h>
+
+enum { TEXT_SIZE = 24, PERIOD_MS = 5100, MESSAGES = 400, BATCH = 20, PIPES_MAX = 8, NONE = -1 };
+
+#define PUSH "CONSUME_PASSIVELY"
+#define PULL "CONSUME_ACTIVELY"
+
+static const struct place {
+    size_t replica;
+    const char *topic;
+} places[] = {{0, "T"}, {1, "T"}, {0, "%LMQ%q"}, {1, "%LMQ%q"}};
+
+static const struct place *place;
+static struct harness *harness;
+static struct harness_pipe *tool;
+static struct harness_pipe *pipes[PIPES_MAX];
+static size_t pipe_count;
+
+static const char *decimal(char *text, int number)
+{
+    (void)snprintf(text, TEXT_SIZE, "%d", number);
+    return text;
+}
+#define TEXT(number) decimal((char[TEXT_SIZE]){0}, number)
+
+/* Skips the broker's own requests. */
+static struct command response(struct harness_pipe *pipe)
+{
+    struct command command = {0};
+    for (int turns = 0; !harness_receive(pipe, &command) || !command_is_response(&command);
+         turns++) {
+        assert_true(turns < 20);
+        harness_commit(harness);
+        harness_turn(harness);
+    }
+    return command;
+}
+
+/* Unlike Java, the C++ client keeps its messages on OFFSET_MOVED. */
+static void as_cpp(const struct harness_replica *replica)
+{
+    MAP_FOREACH(node, &replica->broker.channels.by_id)
+    {
+        CONTAINER_OF(node, struct channel, node)->language = LANGUAGE_CPP;
+    }
+}
+
+/* Without a type it sends no heartbeat, as a client that has just reconnected. */
+static struct harness_pipe *consumer(const char *type)
+{
+    struct harness_pipe *pipe =
+        harness_connect(&harness->replicas[place->replica], 5001 + (uint32_t)pipe_count);
+    pipes[pipe_count++] = pipe;
+    if (type != NULL) {
+        struct buf body = {0};
+        buf_printf(&body,
+                   "{\"clientID\":\"c%zu\",\"consumerDataSet\":[{\"groupName\":\"G\","
+                   "\"messageModel\":\"CLUSTERING\",\"consumeType\":\"%s\"}]}",
+                   pipe_count, type);
+        harness_send(pipe, REQUEST_HEART_BEAT, 1, 0, buf_slice(&body), NULL);
+        assert_int_equal(response(pipe).code, 0);
+        buf_close(&body);
+        as_cpp(pipe->replica);
+        as_cpp(harness_leader(harness));
+    }
+    return pipe;
+}
+
+/* Returns the next offset. */
+static int pull(struct harness_pipe *pipe, int offset, int carried)
+{
+    harness_send(pipe, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
+                 place->topic, "queueId", "0", "queueOffset", TEXT(offset), "maxMsgNums",
+                 TEXT(BATCH), "sysFlag", carried > 0 ? "5" : "4", "commitOffset",
+                 TEXT(carried > 0 ? carried : 0), "subscription", "*", NULL);
+    struct command answer = response(pipe);
+    return (int)expect_field(&answer, "nextBeginOffset");
+}
+
+static void fetch(struct harness_pipe *pipe, int from, int until, int carried)
+{
+    for (int offset = from; offset < until; offset += BATCH) {
+        assert_int_equal(pull(pipe, offset, carried), offset + BATCH);
+    }
+}
+
+static void send_commit(struct harness_pipe *pipe, int32_t flag, int offset)
+{
+    harness_send(pipe, REQUEST_UPDATE_CONSUMER_OFFSET, 1, flag, NO_BODY, "consumerGroup", "G",
+                 "topic", place->topic, "queueId", "0", "commitOffset", TEXT(offset), NULL);
+}
+
+static void tell(struct harness_pipe *pipe, int offset)
+{
+    send_commit(pipe, COMMAND_FLAG_ONEWAY, offset);
+    harness_commit(harness);
+}
+
+static void commit(struct harness_pipe *pipe, int offset)
+{
+    send_commit(pipe, 0, offset);
+    assert_int_equal(response(pipe).code, 0);
+}
+
+static void reset(int offset)
+{
+    harness_commit(harness);
+    harness_send(tool, REQUEST_INVOKE_BROKER_TO_RESET_OFFSET, 1, 0, NO_BODY, "group", "G", "topic",
+                 place->topic, "timestamp", "0", "queueId", "0", "offset", TEXT(offset), NULL);
+    assert_int_equal(response(tool).code, 0);
+}
+
+/* After soft offsets have been logged. */
+static int64_t stored(void)
+{
+    harness_advance(harness, PERIOD_MS);
+    harness_send(tool, REQUEST_QUERY_CONSUMER_OFFSET, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
+                 place->topic, "queueId", "0", NULL);
+    struct command answer = response(tool);
+    return expect_field(&answer, "offset");
+}
+
+static int set_up(void **state)
+{
+    place = *state;
+    harness = harness_new(3);
+    harness_raise_level(harness);
+    harness_link(&harness->replicas[1]);
+    tool = harness_connect(harness_leader(harness), 5000);
+    for (int i = 0; i < MESSAGES; i++) {
+        send_message(tool, 1, "T", "INNER_MULTI_DISPATCH\001%LMQ%q\002", slice_text("m"));
+        assert_int_equal(response(tool).code, 0);
+    }
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    harness_reopen(&harness->replicas[2]);
+    assert_int_equal(machine_hash(harness_leader(harness)->machine),
+                     machine_hash(harness->replicas[2].machine));
+    harness_disconnect(tool);
+    while (pipe_count > 0) {
+        harness_disconnect(pipes[--pipe_count]);
+    }
+    harness_free(harness);
+    return 0;
+}
+
+/* A push consumer that has prefetched up to 300, and keeps that whatever it is told. */
+static struct harness_pipe *hung_at(int offset)
+{
+    struct harness_pipe *pipe = consumer(PUSH);
+    tell(pipe, 0);
+    fetch(pipe, 0, 300, NONE);
+    tell(pipe, offset);
+    return pipe;
+}
+
+#define STORY(name) static void name(__attribute__((unused)) void **state)
+
+STORY(a_hung_consumer_does_not_bring_skipped_messages_back)
+{
+    struct harness_pipe *hung = hung_at(1);
+    reset(300);
+    fetch(hung, 300, 340, 1);
+    tell(hung, 1);
+    commit(hung, 150);
+    assert_int_equal(stored(), 300);
+    tell(consumer(NULL), 150);
+    assert_int_equal(stored(), 300);
+    tell(hung, 320);
+    assert_int_equal(stored(), 320);
+}
+
+STORY(a_hung_consumer_does_not_skip_a_replay)
+{
+    struct harness_pipe *hung = hung_at(150);
+    reset(20);
+    fetch(hung, 20, 400, 150);
+    tell(hung, 150);
+    assert_int_equal(stored(), 20);
+    tell(hung, 400);
+    assert_int_equal(stored(), 400);
+}
+
+STORY(a_cpp_push_consumer_is_told_to_drop_its_messages)
+{
+    struct harness_pipe *hung = hung_at(1);
+    reset(300);
+    harness_exchange(harness);
+    struct command told;
+    do {
+        assert_true(harness_receive(hung, &told));
+    } while (told.code != REQUEST_RESET_CONSUMER_CLIENT_OFFSET);
+    assert_true(slice_contains(told.body, "\"offset\":300"));
+}
+
+STORY(a_corrected_reset_holds_too)
+{
+    struct harness_pipe *hung = hung_at(150);
+    const int targets[] = {300, 360, 20, 100};
+    for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
+        reset(targets[i]);
+        fetch(hung, targets[i], targets[i] + (2 * BATCH), 150);
+        tell(hung, 150);
+        assert_int_equal(stored(), targets[i]);
+    }
+}
+
+STORY(a_former_owner_is_ignored_after_its_successor_has_followed)
+{
+    struct harness_pipe *hung = hung_at(1);
+    reset(340);
+    struct harness_pipe *successor = consumer(PUSH);
+    fetch(successor, 340, 380, 340);
+    tell(successor, 360);
+    tell(hung, 1);
+    tell(consumer(PUSH), 1);
+    tell(consumer(NULL), 1);
+    assert_int_equal(stored(), 360);
+}
+
+STORY(a_consumer_that_has_missed_the_reset_is_moved)
+{
+    struct harness_pipe *frozen = hung_at(300);
+    reset(20);
+    commit(consumer(PUSH), 20);
+    assert_int_equal(pull(frozen, 300, 300), 20);
+    tell(frozen, 300);
+    assert_int_equal(stored(), 20);
+    fetch(frozen, 20, 60, 20);
+}
+
+STORY(a_pull_consumer_commits_only_what_it_has_pulled_since)
+{
+    struct harness_pipe *pipe = consumer(PULL);
+    fetch(pipe, 0, 100, NONE);
+    commit(pipe, 100);
+    reset(0);
+    fetch(pipe, 0, 40, NONE);
+    commit(pipe, 100);
+    assert_int_equal(stored(), 0);
+    fetch(pipe, 40, 100, NONE);
+    commit(pipe, 100);
+    assert_int_equal(stored(), 100);
+}
+
+STORY(a_pull_consumer_seeks_behind_a_reset)
+{
+    struct harness_pipe *pipe = consumer(PULL);
+    tell(pipe, 10);
+    reset(300);
+    fetch(pipe, 300, 320, NONE);
+    tell(pipe, 10);
+    assert_int_equal(stored(), 300);
+    fetch(pipe, 40, 60, NONE);
+    tell(pipe, 45);
+    assert_int_equal(stored(), 45);
+}
+
+STORY(a_push_consumer_that_has_followed_rewinds)
+{
+    struct harness_pipe *pipe = hung_at(200);
+    tell(pipe, 100);
+    assert_int_equal(stored(), 100);
+    reset(300);
+    fetch(pipe, 300, 320, 300);
+    tell(pipe, 5);
+    assert_int_equal(stored(), 5);
+}
+
+STORY(a_replay_goes_on_over_another_connection)
+{
+    struct harness_pipe *spare = consumer(PUSH);
+    struct harness_pipe *pipe = hung_at(300);
+    reset(20);
+    fetch(pipe, 20, 340, 20);
+    fetch(spare, 340, 360, 200);
+    tell(spare, 310);
+    assert_int_equal(stored(), 310);
+}
+
+STORY(a_tool_and_a_later_program_set_any_offset)
+{
+    struct harness_pipe *pipe = consumer(PULL);
+    fetch(pipe, 0, 20, 1);
+    reset(300);
+    tell(pipe, 300);
+    tell(consumer(NULL), 200);
+    assert_int_equal(stored(), 200);
+    commit(tool, 100);
+    assert_int_equal(stored(), 100);
+}
+
+STORY(a_repeated_commit_sets_the_offset_after_another_member_has_gone_on)
+{
+    struct harness_pipe *idle = consumer(PULL);
+    tell(idle, 10);
+    struct harness_pipe *other = pipes[pipe_count++] =
+        harness_connect(harness_leader(harness), 6000);
+    fetch(other, 30, 50, 30);
+    tell(idle, 10);
+    assert_int_equal(stored(), 10);
+}
+
+STORY(the_last_of_several_commits_under_way_counts)
+{
+    struct harness_pipe *pipe = consumer(PULL);
+    for (int other = 5; other <= 15; other += 10) {
+        commit(pipe, 10);
+        send_commit(pipe, 0, other);
+        tell(pipe, 10);
+        assert_int_equal(response(pipe).code, 0);
+        assert_int_equal(stored(), 10);
+    }
+}
+
+STORY(a_commit_that_changes_nothing_is_not_logged)
+{
+    struct harness_pipe *pipe = consumer(PULL);
+    commit(pipe, 10);
+    harness_advance(harness, PERIOD_MS);
+    size_t before = harness->entry_count;
+    commit(pipe, 10);
+    tell(pipe, 10);
+    assert_int_equal(harness->entry_count, before);
+}
+
+/* The follower's batch is lost on its way to the leader. */
+static struct broker *lose_commit(struct harness_pipe *pipe, int offset)
+{
+    send_commit(pipe, COMMAND_FLAG_ONEWAY, offset);
+    harness_turn(harness);
+    pipe->replica->to_leader->read = pipe->replica->to_leader->written.size;
+    return &pipe->replica->broker;
+}
+
+STORY(a_commit_that_a_follower_repeats_does_not_lower)
+{
+    struct harness_pipe *pipe = consumer(PULL);
+    commit(pipe, 10);
+    struct broker *follower = lose_commit(pipe, 20);
+    fetch(tool, 30, 50, 30);
+    broker_on_leader_lost(follower, follower->leader_connection, STATUS_CONNECTION_LOST);
+    assert_int_equal(stored(), 30);
+}
+
+STORY(a_commit_from_before_a_reset_arrives_after_it)
+{
+    struct broker *follower = lose_commit(hung_at(200), 250);
+    reset(20);
+    fetch(tool, 20, 60, 20);
+    broker_on_leader_lost(follower, follower->leader_connection, STATUS_CONNECTION_LOST);
+    assert_int_equal(stored(), 20);
+}
+
+#define AT(index, test)                                                                            \
+    ((struct CMUnitTest){#test "_" #index, test, set_up, tear_down, (void *)&places[index]})
+#define IN_A_QUEUE(test) AT(0, test), AT(1, test)
+#define EVERYWHERE(test) IN_A_QUEUE(test), AT(2, test), AT(3, test)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        EVERYWHERE(a_hung_consumer_does_not_bring_skipped_messages_back),
+        EVERYWHERE(a_hung_consumer_does_not_skip_a_replay),
+        IN_A_QUEUE(a_cpp_push_consumer_is_told_to_drop_its_messages),
+        EVERYWHERE(a_corrected_reset_holds_too),
+        EVERYWHERE(a_former_owner_is_ignored_after_its_successor_has_followed),
+        EVERYWHERE(a_consumer_that_has_missed_the_reset_is_moved),
+        EVERYWHERE(a_pull_consumer_commits_only_what_it_has_pulled_since),
+        EVERYWHERE(a_pull_consumer_seeks_behind_a_reset),
+        EVERYWHERE(a_push_consumer_that_has_followed_rewinds),
+        EVERYWHERE(a_replay_goes_on_over_another_connection),
+        EVERYWHERE(a_tool_and_a_later_program_set_any_offset),
+        EVERYWHERE(a_repeated_commit_sets_the_offset_after_another_member_has_gone_on),
+        EVERYWHERE(the_last_of_several_commits_under_way_counts),
+        IN_A_QUEUE(a_commit_that_changes_nothing_is_not_logged),
+        AT(1, a_commit_that_a_follower_repeats_does_not_lower),
+        AT(1, a_commit_from_before_a_reset_arrives_after_it),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
