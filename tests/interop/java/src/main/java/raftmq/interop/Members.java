@@ -44,6 +44,16 @@ final class Members implements Agent.Part {
         commands.put("memberstop", words -> stop(words[1]));
         commands.put("begin", this::begin);
         commands.put("memberseen", words -> seen(words[1]));
+        commands.put("rewind", this::rewind);
+    }
+
+    /** rewind NAME TOPIC QUEUE OFFSET: sets the member's own offset store. */
+    private String rewind(String[] words) {
+        MessageQueue queue = Queues.parseAll(words[2], words[3]).get(0);
+        var store = consumers.get(words[1]).getDefaultMQPushConsumerImpl().getOffsetStore();
+        store.updateOffset(queue, Long.parseLong(words[4]), false);
+        store.persist(queue);
+        return "";
     }
 
     /** By what the strategy is called in subscriptions, less what it puts to its inner one. */
