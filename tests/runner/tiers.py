@@ -35,6 +35,7 @@ SEEDS = {
         "sim/cluster_lineages": "lineages",
         "sim/cluster_names": "names",
         "sim/cluster_correct": "correct",
+        "sim/cluster_resets": "resets",
         "sim/cluster_settling": "settling",
         "sim/cluster_unlogged": "unlogged",
     },
@@ -42,6 +43,7 @@ SEEDS = {
         "sim/cluster_repeats": "repeat --count 8",
         "sim/cluster_fresh": "fresh",
         "sim/cluster_mixed": "mixed",
+        "sim/cluster_resets_more": "resets --first 21 --count 200",
         "sim/cluster_settling_more": "settling --first 43 --count 420",
         "sim/cluster_unlogged_more": "unlogged --first 21 --count 200",
         # Their chaos lasts longer than that of mixed seeds.

@@ -13,6 +13,7 @@
     seeds.py lineages BINARY [--count N] [--first N]  disks and hosts that come and go
     seeds.py names BINARY [--count N] [--first N]   a topic that is deleted during outages
     seeds.py settling BINARY [--count N] [--first N]   elections stop under constant faults
+    seeds.py resets BINARY [--count N] [--first N]     offset resets under hung consumers
     seeds.py unlogged BINARY [--count N] [--first N]   soft offsets and lock renewals
     seeds.py correct BINARY [--count N] [--first N]  applications that make no mistake
     seeds.py history BINARY [--count N] [--first N]  retention by topic, purges and tiering
@@ -262,6 +263,10 @@ def names(options):
     return run_kind(options, ["--names"], 12, LEAST_OF_NAMES)
 
 
+def resets(options):
+    return run_kind(options, ["--resets"], 20, ["commits from before a reset"])
+
+
 def settling(options):
     return run_kind(options, ["--settling"], 42, ["elections under constant faults"])
 
@@ -342,7 +347,7 @@ def main():
     modes = {"fresh": fresh, "mixed": mixed, "corpus": corpus, "repeat": repeat,
              "operations": operations, "large": large,
              "mirror": mirror, "archive": archive, "history": history, "lineages": lineages,
-             "names": names, "settling": settling, "unlogged": unlogged,
+             "names": names, "resets": resets, "settling": settling, "unlogged": unlogged,
              "correct": correct, "long": long_run}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)

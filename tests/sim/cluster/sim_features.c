@@ -52,6 +52,7 @@ static const struct {
     {SIM_WITH(GLACIAL), SIM_WITH(AGENTS), "an agent has no slow time scale"},
     {SIM_WITH(OPERATIONS), SIM_WITH(LMQS), "unread LMQs may hold up a retirement"},
     {SIM_WITH(OPERATIONS), SIM_WITH(IDEMPOTENT), "a home of keys cannot be retired"},
+    {SIM_WITH(RESETS), ~SIM_WITH(RESETS), "its script has its own consumers, and needs level 7"},
     {SIM_WITH(SETTLING), ~SIM_WITH(SETTLING), "its script has one fault, and needs level 6"},
     {SIM_WITH(UNLOGGED), ~SIM_WITH(UNLOGGED), "its script times its faults, and needs level 6"},
 };

@@ -30,6 +30,7 @@
     X(LIGHT, "--light", 90)                                                                        \
     X(GLACIAL, "--glacial", 0)                                                                     \
     X(SETTLING, "--settling", 0)                                                                   \
+    X(RESETS, "--resets", 0)                                                                       \
     X(UNLOGGED, "--unlogged", 0)
 
 enum sim_feature {

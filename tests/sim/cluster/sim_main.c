@@ -9,6 +9,7 @@
  *               [--lineages]           disks are replaced, majorities lost, and old hosts return
  *               [--names]              a topic is deleted and used again during outages
  *               [--settling]           elections stop under a constant fault
+ *               [--resets]             offsets are reset under hung consumers
  *               [--unlogged]           soft offsets and lock renewals meet changes of leader
  *               [--history]            topics have their own retention, and are purged
  *               [--archive]            the nodes have an archive, in a store with faults
@@ -122,6 +123,7 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("unsafe recoveries", r->lineages.recoveries)                                                 \
     X("returns of removed hosts", r->lineages.returns)                                             \
     X("messages found again", r->lineages.found)                                                   \
+    X("commits from before a reset", r->stale_commits)                                             \
     X("renewals not logged", r->unlogged.renewals)                                                 \
     X("locks of silent holders taken", r->unlogged.lapses)                                         \
     X("failures that lost soft offsets", r->unlogged.repeats)                                      \

@@ -68,6 +68,7 @@ struct sim_plan {
     bool lineages;        /* Disks and hosts come and go, and there are no other clients. */
     bool names;           /* With `lineages`: the history is that of sim_names.h. */
     bool settling;        /* The history is that of sim_settling.h. */
+    bool resets;          /* Or that of sim_resets.h. */
     bool unlogged;        /* Or that of sim_unlogged.h. */
     bool archive;         /* The nodes have one, in the store of sim_objects.h. */
     bool history;         /* Topics change their retention, and are purged. */

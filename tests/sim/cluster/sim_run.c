@@ -13,6 +13,7 @@
 #include "tests/sim/cluster/sim_order.h"
 #include "tests/sim/cluster/sim_policy.h"
 #include "tests/sim/cluster/sim_progress.h"
+#include "tests/sim/cluster/sim_resets.h"
 #include "tests/sim/cluster/sim_settling.h"
 #include "tests/sim/cluster/sim_twins.h"
 #include "tests/sim/cluster/sim_users.h"
@@ -235,6 +236,8 @@ static void run_history(const struct sim_plan *plan, uint64_t seed, struct sim_r
     if (plan->names) {
         result->names = sim_names_run();
         sim_objects_heal();
+    } else if (plan->resets) {
+        result->stale_commits = sim_resets_run(plan);
     } else if (plan->settling) {
         result->settling_elections = sim_settling_run(plan, seed);
     } else if (plan->unlogged) {
@@ -263,6 +266,9 @@ static void draw_plan(struct sim_plan *plan, const struct sim_run_options *optio
     }
     if (features & SIM_WITH(NAMES)) {
         sim_plan_draw_names(plan);
+    }
+    if (features & SIM_WITH(RESETS)) {
+        sim_resets_draw(plan);
     }
     if (features & SIM_WITH(SETTLING)) {
         sim_plan_draw_settling(plan);

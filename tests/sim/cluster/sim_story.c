@@ -68,7 +68,7 @@ bool story_send_padded(struct raftmq_client *client, unsigned id, size_t group, 
     return acknowledged;
 }
 
-static void follow_offset(const struct raftmq_response *response, int64_t *offset)
+void story_follow_offset(const struct raftmq_response *response, int64_t *offset)
 {
     for (size_t i = 0; response != NULL && i < response->field_count; i++) {
         if (strcmp(response->fields[i].name, "nextBeginOffset") == 0) {
@@ -100,7 +100,7 @@ void story_read(struct raftmq_client *client, const struct node_set *nodes, size
              rest = slice_from(rest, size)) {
             found(le64_get(message.body.data));
         }
-        follow_offset(response, &offset);
+        story_follow_offset(response, &offset);
         more = response == NULL || response->code != RESPONSE_PULL_NOT_FOUND;
         raftmq_response_free(response);
     }
@@ -141,5 +141,23 @@ void story_power(unsigned id, bool on)
     if (!on && sim_node_up(id - 1)) {
         sim_process_kill(sim_node_host(id - 1)->process, SIM_KILL);
         story_pass(SIM_MS);
+    }
+}
+
+void story_impose(size_t node, enum story_fault fault, bool on, uint64_t until_us)
+{
+    struct sim_host *host = sim_node_host(node);
+    sim_node_drain(node, 0, on && fault == STORY_TRANSFER);
+    story_power((unsigned)node + 1, !on || fault != STORY_KILL);
+    if (on && fault == STORY_STOP) {
+        sim_node_want(node, false);
+        sim_node_stop(node);
+    }
+    if (on && fault == STORY_FREEZE) {
+        sim_process_pause(host->process, until_us);
+    }
+    for (size_t i = 0; i < sim_node_count(); i++) {
+        sim_network_cut(host, sim_node_host(i), on && fault == STORY_ISOLATE && i != node);
+        sim_network_cut(sim_node_host(i), host, on && fault == STORY_ISOLATE && i != node);
     }
 }

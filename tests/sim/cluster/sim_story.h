@@ -24,6 +24,8 @@ bool story_send(struct raftmq_client *client, unsigned id, size_t group, uint64_
 /* The same with a body that is `padding` bytes longer. */
 bool story_send_padded(struct raftmq_client *client, unsigned id, size_t group, uint64_t number,
                        size_t padding);
+/* Takes nextBeginOffset from a response, if there is one. */
+void story_follow_offset(const struct raftmq_response *response, int64_t *offset);
 /* Reads all that the group retains, through these nodes. */
 void story_read(struct raftmq_client *client, const struct node_set *nodes, size_t group,
                 void (*found)(uint64_t number));
@@ -33,5 +35,16 @@ void story_pass(uint64_t us);
 /* Ends the program if it takes too long. */
 void story_await(bool (*holds)(void), const char *what);
 void story_power(unsigned id, bool on);
+
+enum story_fault {
+    STORY_TRANSFER,
+    STORY_STOP,
+    STORY_KILL,
+    STORY_FREEZE,
+    STORY_ISOLATE,
+    STORY_FAULTS
+};
+/* Begins or ends a fault of the node with this index. A freeze ends by itself, at `until_us`. */
+void story_impose(size_t node, enum story_fault fault, bool on, uint64_t until_us);
 
 #endif

@@ -22,8 +22,6 @@ enum {
     TEXT_SIZE = 192,
 };
 
-enum fault { TRANSFER, STOP, KILL, FREEZE, ISOLATE, FAULTS };
-
 static struct {
     const struct sim_plan *plan;
     struct sim_unlogged_counts counts;
@@ -169,7 +167,7 @@ static bool is_led_by_another(void)
 }
 
 /* Returns the offset that the leader shows. */
-static int64_t check_offset(int64_t least, enum fault fault)
+static int64_t check_offset(int64_t least, enum story_fault fault)
 {
     int64_t offset = 0;
     story_await(is_led_by_another, "a leader");
@@ -208,27 +206,7 @@ static bool clients_gone(void)
     return story.clients == 0;
 }
 
-/* Begins or ends a fault of the struck node. A freeze ends by itself. */
-static void impose(enum fault fault, bool on, uint64_t until_us)
-{
-    size_t node = (size_t)story.struck;
-    struct sim_host *host = sim_node_host(node);
-    sim_node_drain(node, 0, on && fault == TRANSFER);
-    story_power((unsigned)node + 1, !on || fault != KILL);
-    if (on && fault == STOP) {
-        sim_node_want(node, false);
-        sim_node_stop(node);
-    }
-    if (on && fault == FREEZE) {
-        sim_process_pause(host->process, until_us);
-    }
-    for (size_t i = 0; i < sim_node_count(); i++) {
-        sim_network_cut(host, sim_node_host(i), on && fault == ISOLATE && i != node);
-        sim_network_cut(sim_node_host(i), host, on && fault == ISOLATE && i != node);
-    }
-}
-
-static void play_round(enum fault fault)
+static void play_round(enum story_fault fault)
 {
     story.reader = READER_READS;
     story_pass(sim_between(SIM_FAULT, SIM_SECOND, PERIOD_US));
@@ -237,12 +215,12 @@ static void play_round(enum fault fault)
     story.reader = READER_STOPS; // Or its next pull would hide what was lost.
     story_await(reader_rests, "the reader");
     story_pass(UINT64_C(3) * STEP_US);
-    (void)check_offset(story.told, FAULTS);
+    (void)check_offset(story.told, STORY_FAULTS);
 
     uint64_t until_us = sim_now_us() + sim_between(SIM_FAULT, LEASE_US, UINT64_C(2) * LEASE_US);
     story.struck = sim_group_leader(0);
-    impose(fault, true, until_us);
-    int64_t offset = check_offset(fault <= STOP ? story.told : told_a_period_ago, fault);
+    story_impose((size_t)story.struck, fault, true, until_us);
+    int64_t offset = check_offset(fault <= STORY_STOP ? story.told : told_a_period_ago, fault);
     story.counts.repeats += offset < story.told;
     story.told = offset;
     if (sim_one_in(SIM_FAULT, 2)) { // The former leader's progress must not undo this.
@@ -252,7 +230,7 @@ static void play_round(enum fault fault)
         story.counts.rewinds++;
     }
     sim_run_until(until_us > sim_now_us() ? until_us : sim_now_us());
-    impose(fault, false, 0);
+    story_impose((size_t)story.struck, fault, false, 0);
     story.struck = -1;
     story_pass(PERIOD_US);
     (void)check_offset(story.told, fault);
@@ -274,7 +252,7 @@ struct sim_unlogged_counts sim_unlogged_run(const struct sim_plan *plan)
                           client_main, story.clients == 0 ? &story : NULL, on_client_death, NULL);
     }
     for (unsigned round = 0; round < ROUNDS; round++) {
-        play_round((enum fault)sim_draw(SIM_FAULT, FAULTS));
+        play_round((enum story_fault)sim_draw(SIM_FAULT, STORY_FAULTS));
     }
     story.ending = true;
     story_await(clients_gone, "the clients");
