@@ -20,7 +20,10 @@ TESTS = ("machine_*", "core_txn_*", "core_history_*", "core_metadata_*", "core_q
          "core_consume_recreated_topic", "core_manage_withdrawals", "grpc_lite", "grpc_priority",
          "grpc_receive", "core_consume_pop_ack", "mirror_*", "core_consume_cold_rows",
          "core_produce_recall", "core_produce_idempotent", "core_produce_send_repeat",
-         "core_replication_repeats", "core_access_user_merge", "grpc_send")
+         "core_replication_repeats", "core_access_user_merge", "grpc_send",
+         "core_consume_progress", "core_consume_lock_leases", "core_consume_own_positions",
+         "core_produce_recall_copies")
+LEFT_OUT = ("_model", "_replay", "_released_logs", "_invariants", "_load_errors")
 SMALL = 40_000  # Bytes of a transcript that is kept even if it shows no new kind of record.
 FAMILIES_WITH_KINDS = b"EFGIJOPQSZ"
 
@@ -61,7 +64,7 @@ def capture(source: Path, build: Path, test: str) -> Path:
 
 def main(source: Path, build: Path, golden: Path) -> None:
     tests = [path.name for pattern in TESTS for path in build.glob(f"tests/test_broker_{pattern}")
-             if not path.name.endswith(("_model", "_replay", "_released_logs"))]
+             if not path.name.endswith(LEFT_OUT)]
     logs = {path.read_bytes(): f"{test} {path.stem}" for test in sorted(tests)
             for path in sorted(capture(source, build, test).glob("*.log"))}
     seen: set[bytes] = set()

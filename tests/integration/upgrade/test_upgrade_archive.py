@@ -70,3 +70,6 @@ class ReleasedArchive(unittest.TestCase):
 
     def test_every_kind_of_object_of_release_0_5(self):
         self.restore_with_statement(5)
+
+    def test_every_kind_of_object_of_release_0_6(self):
+        self.restore_with_statement(6)

@@ -1,4 +1,4 @@
-/* Logs of feature levels 1 to 5 mean to this build what they meant to the releases that wrote the
+/* Logs of feature levels 1 to 6 mean to this build what they meant to the releases that wrote the
  * transcripts. A failure here is a broken format: fix the code, never the golden file. */
 #include "broker/machine/operation.h"
 #include "tests/formats/transcript.h"
@@ -31,26 +31,32 @@ static struct release third = {
     .families = "acdefgiklmopqrstuwxyzABDEFGHIKLMNOPQRSTUVWXYZ\xfe",
 };
 
-/* Release 0.5 added no operation and no key family. */
-#define OPERATIONS_OF_LEVEL_4                                                                      \
+/* Releases 0.5 and 0.6 added no key family, and only 0.6 an operation. */
+#define OPERATIONS_THROUGH(last)                                                                   \
     {                                                                                              \
         {OPERATION_MESSAGE, OPERATION_ITEM}, {OPERATION_CLOCK, OPERATION_CLOCK},                   \
             {OPERATION_RELEASE, OPERATION_RELOCATE_PINNED},                                        \
             {OPERATION_GROUP_PUT_ATTRIBUTES, OPERATION_LITE_SWEEP},                                \
             {OPERATION_MIRROR, OPERATION_RECEIPTS}, {OPERATION_RULE, OPERATION_SERIAL},            \
-            {OPERATION_REFILL_LITE, OPERATION_REFILL_LITE},                                        \
+            {OPERATION_REFILL_LITE, (last)},                                                       \
     }
 #define FAMILIES_OF_LEVEL_4 "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_\xfe"
 
 static struct release fourth = {
     .file = RAFTMQ_SOURCE_DIR "/tests/golden/released/logs-4.zst",
-    .operations = OPERATIONS_OF_LEVEL_4,
+    .operations = OPERATIONS_THROUGH(OPERATION_REFILL_LITE),
     .families = FAMILIES_OF_LEVEL_4,
 };
 
 static struct release fifth = {
     .file = RAFTMQ_SOURCE_DIR "/tests/golden/released/logs-5.zst",
-    .operations = OPERATIONS_OF_LEVEL_4,
+    .operations = OPERATIONS_THROUGH(OPERATION_REFILL_LITE),
+    .families = FAMILIES_OF_LEVEL_4,
+};
+
+static struct release sixth = {
+    .file = RAFTMQ_SOURCE_DIR "/tests/golden/released/logs-6.zst",
+    .operations = OPERATIONS_THROUGH(OPERATION_PROGRESS),
     .families = FAMILIES_OF_LEVEL_4,
 };
 
@@ -160,6 +166,8 @@ int main(void)
         TEST(fourth, each_operation_and_key_family_has_a_sample),
         TEST(fifth, each_log_gives_the_same_results_hashes_and_rows),
         TEST(fifth, each_operation_and_key_family_has_a_sample),
+        TEST(sixth, each_log_gives_the_same_results_hashes_and_rows),
+        TEST(sixth, each_operation_and_key_family_has_a_sample),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
