@@ -108,9 +108,15 @@ class Trends(unittest.TestCase):
         expect(cluster)
 
     def test_an_upgrade_leaves_a_nameserver(self):
+        self.leave_a_nameserver(max(released.COMMITS))
+
+    def test_an_upgrade_leaves_a_nameserver_that_states_no_version(self):
+        self.leave_a_nameserver(5)
+
+    def leave_a_nameserver(self, level):
         cluster = Cluster(nodes=1, groups=1)
         current = cluster.nameserver_program
-        cluster.nameserver_program = released.program("raftmq-nameserver", 5)
+        cluster.nameserver_program = released.program("raftmq-nameserver", level)
         self.start(cluster)
         expect(cluster, "nameserver-outdated", says=cluster.namesrv)
         cluster.nameserver_program = current

@@ -186,5 +186,9 @@ class FromLastRelease(unittest.TestCase):
         backups.tool(cluster, "backup", "verify", "-c", backups.config(cluster))
 
 
+class FromFifthRelease(FromLastRelease):
+    level = 5
+
+
 class FromFourthRelease(FromLastRelease):
     level = 4
