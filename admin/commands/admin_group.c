@@ -7,6 +7,7 @@
 #include "admin/commands/clients/group_health.h"
 #include "admin/findings/diagnosis.h"
 #include "admin/format/output.h"
+#include "admin/format/output_version.h"
 #include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
@@ -29,6 +30,8 @@ static const struct column member_columns[] = {
     {"CLIENT", "clientId"},   {"ADDRESS", "clientAddr"},
     {"LANGUAGE", "language"}, {"VERSION", "version"},
     {"LAG", "lag"},           {"SUBSCRIPTIONS", "subscriptionText"}};
+
+static const struct inserted_column member_insertions[] = {{"LAG", 6}, {0}};
 
 /* Append a group's queues on one broker to rows, and their lag to *lag. */
 static enum cli_exit queues_of(struct cli *cli, const char *group, const struct broker_data *broker,
@@ -249,7 +252,8 @@ static void print(struct cli *cli, json_t *result)
     output_table(cli->out, queues, queue_columns, OUTPUT_COUNT(queue_columns));
     if (json_array_size(members) > 0) {
         fputc('\n', cli->out);
-        output_table(cli->out, members, member_columns, OUTPUT_COUNT(member_columns));
+        output_versioned_table(cli, members, member_columns, OUTPUT_COUNT(member_columns),
+                               member_insertions);
     }
 }
 
@@ -335,7 +339,8 @@ static enum cli_exit run_describe(struct cli *cli, const void *options, char **a
     output_sort(queues, queue_columns, 3);
     add_totals(result, lag);
     shows = shows && code != CLI_NOT_FOUND;
-    if (shows) {
+    // Older scripts count the lines above the tables.
+    if (shows && (cli->json || !output_predates(cli, 6))) {
         group_health_add(cli, result, details);
     }
     json_decref(details);

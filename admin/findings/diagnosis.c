@@ -18,6 +18,7 @@
 #include "admin/findings/of_replicas.h"
 #include "admin/findings/of_starts.h"
 #include "admin/findings/of_storage.h"
+#include "admin/findings/older_verdicts.h"
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
@@ -165,6 +166,7 @@ struct diagnosis diagnose(struct cli *cli, json_t *groups, enum diagnosis_scope 
             }
         }
     }
+    older_verdicts_apply(cli, groups, findings);
     findings_conclude(findings);
     if (scope != DIAGNOSE_GROUPS) {
         findings_add_disk_share(seen, findings);

@@ -82,9 +82,11 @@ static void check_route(struct cli *cli, const json_t *status, json_t *findings)
     if (broker != NULL && broker_host(broker, &host)) {
         json_auto_t *evidence =
             json_pack("{s:[s], s:[s]}", "addresses", host_text(host, address), "groups", group);
-        if (is_replica(status, address) || serves_group(cli, address, group, evidence)) {
+        // Without a leader a load balancer rightly has no target, and another finding says why.
+        bool led = group_leader_row(status) != NULL;
+        if (is_replica(status, address) || (led && serves_group(cli, address, group, evidence))) {
             finding_passed(findings, "route", group, "%s is reachable", address);
-        } else {
+        } else if (led) {
             finding_add(findings, FINDING_ROUTE_UNREACHABLE, group, json_incref(evidence));
         }
     }
@@ -177,7 +179,7 @@ void address_findings(const struct cli *cli, const json_t *groups, json_t *findi
     json_t *tried = json_object();
     for (size_t i = 0; i < json_array_size(groups); i++) {
         const json_t *group = json_array_get(groups, i);
-        if (group_leader_row(group) != NULL) {
+        if (group_leader_row(group) != NULL || row_health(group) == HEALTH_NO_LEADER) {
             check_route(&quiet, group, findings);
         }
     }

@@ -4,6 +4,7 @@
 #include "admin/cluster/requests/record.h"
 #include "admin/commands/backup/admin_backup.h"
 #include "admin/format/output.h"
+#include "admin/format/output_version.h"
 #include "common/base/clock.h"
 #include "common/base/cluster/capability.h"
 #include "common/base/scoped.h"
@@ -21,6 +22,8 @@ static const struct column columns[] = {
     {"LAG", "lag"},          {"LAG BYTES", "lagBytes"},  {"BYTES", "bytes"},
     {"LAST GAP", "gapTime"}, {"CHECKED", "checkedTime"}, {"HEALTH", "health"},
 };
+
+static const struct inserted_column insertions[] = {{"CHECKED", 4}, {0}};
 
 static const json_t *leader_status(const json_t *group)
 {
@@ -358,7 +361,11 @@ enum cli_exit run_backup_status(struct cli *cli, const void *options, char **arg
         }
         code = row_health(row) == HEALTH_OK ? code : CLI_DEGRADED;
     }
-    output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
+    if (cli->json) {
+        output_json(cli, json_incref(rows));
+    } else {
+        output_versioned_table(cli, rows, columns, OUTPUT_COUNT(columns), insertions);
+    }
     fflush(cli->out);
     json_array_foreach(rows, i, row)
     {

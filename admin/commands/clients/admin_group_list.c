@@ -2,6 +2,7 @@
 
 #include "admin/cluster/metadata/inventory.h"
 #include "admin/findings/group_state.h"
+#include "admin/format/output_version.h"
 
 #include <stdlib.h>
 
@@ -135,7 +136,7 @@ enum cli_exit run_group_list(struct cli *cli, const void *opaque, char **argumen
     bool json = cli->json;
     json_t *results = cli->results;
     json_t *captured = json_array();
-    if (!options->settings) {
+    if (!options->settings && (json || !output_predates(cli, 6))) {
         // Take the inventory as the console does: one item per consumer group.
         cli->json = true;
         cli->results = captured;

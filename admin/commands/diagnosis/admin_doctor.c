@@ -5,6 +5,7 @@
 #include "admin/findings/diagnosis.h"
 #include "admin/findings/survey.h"
 #include "admin/format/output.h"
+#include "admin/format/output_version.h"
 #include "common/remoting/cluster/topology.h"
 
 #include <stdlib.h>
@@ -82,10 +83,12 @@ static bool report(struct cli *cli, json_t *findings, const json_t *groups)
     json_t *coded = json_array();
     size_t i;
     json_t *row;
+    // Before release 0.5, what failed was a row of the table too.
+    bool all_in_table = !cli->json && output_predates(cli, 5);
     add_symptoms(findings, groups);
     json_array_foreach(findings, i, row)
     {
-        if (cli->json || json_object_get(row, "symptom") == NULL) {
+        if (cli->json || all_in_table || json_object_get(row, "symptom") == NULL) {
             json_array_append(json_object_get(row, "code") != NULL ? coded : checks, row);
         }
     }
@@ -94,6 +97,9 @@ static bool report(struct cli *cli, json_t *findings, const json_t *groups)
     {
         add_health(checks, row);
         problem |= row_health(row) != HEALTH_OK;
+    }
+    if (all_in_table) {
+        json_array_extend(checks, coded);
     }
     output_sort(checks, columns, 2);
     if (cli->json) {
