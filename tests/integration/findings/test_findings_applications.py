@@ -16,6 +16,7 @@ from tests.testkit.clients.applications import (
     Producer,
     Stage,
     findings,
+    respond,
 )
 from tests.testkit.clients.operations import call, heartbeat, pop
 from tests.testkit.cluster import Cluster, NotInTime, wait_for
@@ -409,25 +410,6 @@ def transact_everywhere(producer, *topics):
         for topic in topics:
             producer.transact(topic, "commit", broker=broker)
     return producer
-
-
-def respond(producer, denied, commits):
-    """One that commits does so only after the other has denied, whoever is asked first. A recheck
-    saves the wait for the check that would confirm the rollback."""
-    connection = producer.at("broker-a")
-    while connection.unasked:
-        check = connection.unasked.pop().fields
-        position = check["commitLogOffset"]
-        if commits and position not in denied:
-            continue
-        call(connection, Request.END_TRANSACTION, expect=None, producerGroup=producer.group,
-             commitLogOffset=position,
-             commitOrRollback=8 if commits else 12, fromTransactionCheck=True,
-             tranStateTableOffset=check["tranStateTableOffset"])
-        if not commits:
-            denied.add(position)
-            call(connection, Request.RAFTMQ_TXN_SETTLE, expect=None, position=position,
-                 action="recheck")
 
 
 def commit_all(producer):

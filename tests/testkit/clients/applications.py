@@ -136,6 +136,25 @@ class Producer(Application):
                      commitLogOffset=message_position(sent["msgId"]))
 
 
+def respond(producer, denied, commits):
+    """One that commits does so only after the other has denied, whoever is asked first. A recheck
+    saves the wait for the check that would confirm the rollback."""
+    connection = producer.at("broker-a")
+    while connection.unasked:
+        check = connection.unasked.pop().fields
+        position = check["commitLogOffset"]
+        if commits and position not in denied:
+            continue
+        call(connection, Request.END_TRANSACTION, expect=None, producerGroup=producer.group,
+             commitLogOffset=position,
+             commitOrRollback=8 if commits else 12, fromTransactionCheck=True,
+             tranStateTableOffset=check["tranStateTableOffset"])
+        if not commits:
+            denied.add(position)
+            call(connection, Request.RAFTMQ_TXN_SETTLE, expect=None, position=position,
+                 action="recheck")
+
+
 class Consumer(Application):
     """A push consumer of the given queues of broker-a, or of other `brokers`. At each step it
     consumes up to `speed` messages of each queue; with `in_turn`, only of the first that has any.

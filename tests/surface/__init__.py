@@ -1,0 +1,1 @@
+"""What scripts, dashboards and programs can rely on: its recorder, and the check of a build."""
