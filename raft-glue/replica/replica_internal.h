@@ -119,6 +119,7 @@ struct replica {
     bool shut;
     bool guard_checked; /* Ownership contract of C-Raft verified. */
     uint64_t now_ms;
+    uint64_t leader_term;   /* The last in which a leader was heard. */
     uint64_t handover_term; /* For monitoring only, as is the next. */
     uint64_t heard_commit;
     uint64_t timeout_fired_ms;

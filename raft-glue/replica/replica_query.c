@@ -9,7 +9,7 @@ struct replica_state replica_state(const struct replica *replica)
     struct replica_state state = {
         .role = REPLICA_FOLLOWER,
         .term = raft_current_term(&replica->raft),
-        .leader_id = leader,
+        .leader_id = replica->leader_term == raft_current_term(&replica->raft) ? leader : 0, // R25
     };
     switch (replica_raft_state(replica)) {
     case RAFT_LEADER:

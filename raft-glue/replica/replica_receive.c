@@ -146,6 +146,7 @@ static void receive_append(struct replica *replica, const struct replica_inbound
         answer_stale(replica, inbound->from);
         return;
     }
+    replica->leader_term = append->term;
     struct append_in in = {
         .term = append->term,
         .commit = append->leader_commit,

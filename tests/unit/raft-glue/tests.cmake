@@ -30,6 +30,7 @@ raftmq_unit_test(raft-glue/replica/replica_shortfall LINK raftmq_glue SOURCES ${
 raftmq_unit_test(raft-glue/replica/replica_rebuild LINK raftmq_glue SOURCES ${REPLICA_FIXTURE})
 raftmq_unit_test(raft-glue/replica/replica_caution LINK raftmq_glue SOURCES ${REPLICA_FIXTURE})
 raftmq_unit_test(raft-glue/replica/replica_transfer LINK raftmq_glue SOURCES ${REPLICA_FIXTURE})
+raftmq_unit_test(raft-glue/replica/replica_bystander LINK raftmq_glue SOURCES ${REPLICA_FIXTURE})
 raftmq_unit_test(raft-glue/replica/replica_backoff LINK raftmq_glue SOURCES ${REPLICA_FIXTURE})
 raftmq_unit_test(raft-glue/replica/replica_defer LINK raftmq_glue SOURCES ${REPLICA_FIXTURE})
 raftmq_unit_test(raft-glue/replica/replica_cut LINK raftmq_glue SOURCES ${REPLICA_FIXTURE})
