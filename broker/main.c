@@ -296,6 +296,7 @@ static int serve(const struct options *options, struct settings *settings, struc
         http_service_stop(http);
         return EXIT_FAILURE;
     }
+    http_service_set_unready(http, NULL);
     node_board_follow(board, &view);
     log_info(log, "node started", "node=%llu groups=%zu version=" RAFTMQ_VERSION,
              (unsigned long long)settings->node_id, view->plan.hosted);
@@ -305,6 +306,7 @@ static int serve(const struct options *options, struct settings *settings, struc
         reload(options, settings, node, log);
         http_service_reload(http);
     }
+    http_service_set_unready(http, "stopping");
     notify_supervisor(log, "STOPPING=1");
     log_info(log, "stopping", "signal=%d", signal_number);
     address_watcher_stop(watcher);

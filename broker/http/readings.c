@@ -46,6 +46,9 @@ void readings_sample(struct readings *readings, const struct node_view *view, si
         *out = *feed->read_sample;
     }
     pthread_mutex_unlock(&readings->lock);
+    if (out->unready == NULL) {
+        out->unready = readings->unready;
+    }
     if (out->open && clock_monotonic_ms(clock_system()) > out->time_ms + STALLED_MS) {
         out->unready = "stalled";
         out->leads = false;

@@ -14,6 +14,7 @@ struct readings {
     const struct settings *settings;
     uint64_t started_ms; /* When the HTTP service started, by the wall clock. */
     struct node_board *board;
+    const char *_Atomic unready; /* Why the node as a whole is not ready, or NULL. */
     struct gateway_stats gateway;
     struct mirror_stats mirrors;
     pthread_mutex_t lock;

@@ -36,8 +36,9 @@ static void serve_readiness(struct readings *readings, const char *name,
     if (response->body.size == 0 && name != NULL) {
         http_fail(response, HTTP_NOT_FOUND, "this node hosts no such broker group");
     } else if (response->body.size == 0) {
-        buf_put_text(&response->body, view->topology != NULL ? "ok\n" : "no topology\n");
-        response->code = view->topology != NULL ? response->code : HTTP_UNAVAILABLE;
+        const char *unready = view->topology == NULL ? "no topology" : readings->unready;
+        buf_printf(&response->body, "%s\n", unready == NULL ? "ok" : unready);
+        response->code = unready == NULL ? response->code : HTTP_UNAVAILABLE;
     }
     node_view_release(view);
 }
@@ -147,6 +148,10 @@ enum status http_service_start(const struct settings *settings, struct node_boar
                                          .handler = handle,
                                          .context = service};
     readings_init(&service->readings, settings, board);
+    // A replica opens its own ports before it is ready, but the gateway starts after all replicas.
+    if (config_integer(settings->config, "grpcServerPort") != 0) {
+        http_service_set_unready(service, "starting");
+    }
     api_init(&service->api, settings, log);
     enum status status = http_server_start(&options, &service->server);
     if (status != STATUS_OK) {
@@ -165,6 +170,13 @@ struct gateway_stats *http_service_gateway_stats(struct http_service *service)
 struct mirror_stats *http_service_mirror_stats(struct http_service *service)
 {
     return service == NULL ? NULL : &service->readings.mirrors;
+}
+
+void http_service_set_unready(struct http_service *service, const char *reason)
+{
+    if (service != NULL) {
+        service->readings.unready = reason;
+    }
 }
 
 void http_service_reload(struct http_service *service)

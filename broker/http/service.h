@@ -31,6 +31,10 @@ struct gateway_stats *http_service_gateway_stats(struct http_service *service);
 /* Returns the statistics to pass to mirror_thread_start(). */
 struct mirror_stats *http_service_mirror_stats(struct http_service *service);
 
+/* Makes /readyz fail with this static text, whatever the replicas say. Pass NULL once every port is
+ * open. */
+void http_service_set_unready(struct http_service *service, const char *reason);
+
 /* Reloads the TLS certificate. */
 void http_service_reload(struct http_service *service);
 
