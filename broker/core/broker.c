@@ -14,7 +14,10 @@
 #include "broker/core/metadata/setting_changes.h"
 #include "broker/core/positions/positions.h"
 #include "broker/core/positions/reverts.h"
+#include "broker/core/quota/accounts.h"
 #include "broker/core/quota/quotas.h"
+#include "broker/core/read/read_service.h"
+#include "broker/core/replication/forward_hello.h"
 #include "broker/core/replication/record_link.h"
 #include "broker/core/replication/relay.h"
 #include "broker/core/services.h"
@@ -27,7 +30,6 @@
 #include "common/remoting/extension.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 enum {
     EXPIRE_PERIOD_MS = 10000, /* As ClientHousekeepingService. */
@@ -136,7 +138,8 @@ void broker_on_command(struct broker *broker, struct channel *channel,
         client_calls_on_answer(&broker->client_calls, channel, command);
         return;
     }
-    if (!handover_on_request(broker, channel, command)) {
+    if (!wind_down_ignores(broker, channel, command->code) &&
+        !handover_on_request(broker, channel, command)) {
         dispatch_request(broker, channel, command);
     }
 }
@@ -150,6 +153,8 @@ bool broker_on_leader_command(struct broker *broker, uint64_t connection,
         return command->code == 0;
     } else if (command->opaque == SPARE_OPAQUE) {
         spare_on_answer(broker, connection, command);
+    } else if (command->opaque == WIND_DOWN_OPAQUE) {
+        wind_down_on_notified(broker, connection);
     } else if (!proposer_on_answer(&broker->proposer, command)) {
         relay_on_answer(broker->relay, command);
     }
@@ -158,20 +163,10 @@ bool broker_on_leader_command(struct broker *broker, uint64_t connection,
 
 uint64_t broker_on_leader_connected(struct broker *broker)
 {
-    char id[24];
-    struct command hello;
-    struct buf *out = broker->ports->leader_out(broker->ports->context);
     broker->leader_connection++;
-    if (out == NULL) {
+    if (!forward_hello_send(broker, HELLO_OPAQUE, FORWARDER_RUNS)) {
         return broker->leader_connection;
     }
-    snprintf(id, sizeof id, "%" PRIu64, broker->self->id);
-    command_init_request(&hello, REQUEST_RAFTMQ_FORWARD_HELLO, HELLO_OPAQUE);
-    command_add(&hello, "cluster", name_slice(&broker->settings->cluster));
-    command_add(&hello, "group", name_slice(&broker->group->name));
-    command_add(&hello, "memberId", slice_text(id));
-    command_encode(&hello, out);
-    broker->ports->leader_flush(broker->ports->context);
     client_announce_all(broker); // So that checks and notices reach those who are connected here.
     relay_on_leader_connected(broker->relay);
     proposer_on_leader_changed(&broker->proposer);
@@ -183,6 +178,7 @@ void broker_on_leader_lost(struct broker *broker, uint64_t connection, enum stat
 {
     proposer_on_leader_lost(&broker->proposer, connection, why);
     relay_on_leader_lost(broker->relay, connection, why);
+    wind_down_on_notified(broker, connection);
 }
 
 bool broker_wants_new_link(const struct broker *broker)
@@ -195,7 +191,14 @@ bool broker_wants_new_link(const struct broker *broker)
 bool broker_awaits_leader(const struct broker *broker, uint64_t connection)
 {
     return proposer_awaits_leader(&broker->proposer, connection) ||
-           relay_awaits_leader(broker->relay, connection);
+           relay_awaits_leader(broker->relay, connection) ||
+           wind_down_awaits_leader(broker, connection);
+}
+
+bool broker_holds_requests(const struct broker *broker)
+{
+    return broker->quotas->throttle.lanes.count > 0 || broker->reads->store_reads.held > 0 ||
+           catch_up_holds_requests(broker);
 }
 
 /* --- From the replica --------------------------------------------------------------------- */

@@ -22,6 +22,7 @@
 #include "broker/core/replication/proposer.h"
 #include "broker/core/replication/spare.h"
 #include "broker/core/replication/timekeeper.h"
+#include "broker/core/replication/wind_down.h"
 #include "broker/core/stats/rates.h"
 #include "broker/core/stats/traffic.h"
 #include "broker/machine/hooks.h"
@@ -173,6 +174,7 @@ struct broker {
     struct relay *relay;
     uint64_t leader_connection; /* Number of the newest one. */
     struct spare spare;
+    struct wind_down wind_down;
     struct log_clock log_clock;
     struct timekeeper timekeeper;
     struct rates rates;
@@ -263,6 +265,9 @@ void broker_on_leader_lost(struct broker *broker, uint64_t connection, enum stat
 bool broker_wants_new_link(const struct broker *broker);
 /* Is anything that was sent over it yet to be answered? */
 bool broker_awaits_leader(const struct broker *broker, uint64_t connection);
+
+/* Do requests wait for a quota, for the store, or for this replica to catch up? */
+bool broker_holds_requests(const struct broker *broker);
 
 /* --- From the replica --------------------------------------------------------------------- */
 

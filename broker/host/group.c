@@ -7,8 +7,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum { TRANSFER_WAIT_MS = 2000 /* At an orderly stop. */ };
-
 static void thread_main(void *argument);
 static void start_thread(struct group_host *host, uv_thread_cb entry);
 static void on_loop_ended(void *context);
@@ -272,9 +270,8 @@ void group_on_tick(uv_timer_t *timer)
     struct group_host *host = timer->data;
     ticks_await_next(host);
     uint64_t now = clock_monotonic_ms(clock_system());
-    if (host->stopping == TRANSFERRING &&
-        (now >= host->stop_deadline_ms || !broker_leads(&host->broker))) {
-        close_network(host);
+    if (host->stopping == TRANSFERRING) {
+        turns_again(&host->turns); // Or the loop would wait for input before it ends this turn.
     }
     group_look_at_store(host, now);
     if (host->stopping == RUNNING) {
@@ -339,32 +336,12 @@ void group_on_turn_end(void *context)
     broker_turn_end(&host->broker);
     registrar_turn_end(host->registrar);
     ticks_turn_end(host);
-}
-
-/* --- Stopping ----------------------------------------------------------------------------- */
-
-static void on_transferred(void *context, enum status status)
-{
-    struct group_host *host = context;
-    // Handed over or not: we go, but not in the middle of another hand-over.
-    if (host->stopping == TRANSFERRING && status != STATUS_BUSY) {
+    if (host->stopping == TRANSFERRING && group_stop_advance(host)) {
         close_network(host);
     }
 }
 
-/* By the log's membership: `raftmq node add` changes no configuration file. */
-static bool has_other_voter(struct group_host *host)
-{
-    struct replica_view view;
-    replica_host_view(host->replica, &view);
-    for (size_t i = 0; i < view.member_count; i++) {
-        if (view.members[i].role == REPLICA_MEMBER_VOTER &&
-            view.members[i].id != host->settings->node_id) {
-            return true;
-        }
-    }
-    return false;
-}
+/* --- Stopping ----------------------------------------------------------------------------- */
 
 static void on_stop(uv_async_t *async)
 {
@@ -376,16 +353,7 @@ static void on_stop(uv_async_t *async)
     // The topology that ends this replica may also show that its data is no spare copy.
     group_follow_view(host, true);
     group_lineage_check(host);
-    stopping_move(&host->stopping, TRANSFERRING);
-    host->stop_deadline_ms = clock_monotonic_ms(clock_system()) + TRANSFER_WAIT_MS;
-    bool hand_over = broker_leads(&host->broker) && has_other_voter(host);
-    log_info(&host->log, "stopping", "hand_over=%s", hand_over ? "true" : "false");
-    if (hand_over) {
-        group_transfer(host, 0, on_transferred, host);
-    } else {
-        group_propose_now(host);
-        close_network(host);
-    }
+    group_stop_begin(host);
 }
 
 static void on_registrar_closed(void *context)

@@ -19,6 +19,7 @@
 #include "broker/host/machinery.h"
 #include "broker/host/members/group_founding.h"
 #include "broker/host/members/group_members.h"
+#include "broker/host/members/group_stop.h"
 #include "broker/host/monitor/group_monitor.h"
 #include "broker/host/node_view.h"
 #include "broker/host/recovery/group_copy.h"
@@ -76,7 +77,7 @@ struct group_host {
     struct turns turns;
     enum stopping stopping;
     bool stop_wanted;
-    uint64_t stop_deadline_ms;
+    struct group_stop stop;
     enum recovery recovery;
 
     struct group_data data;

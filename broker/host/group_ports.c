@@ -229,7 +229,7 @@ static void port_ask_peer(void *context, struct host peer, struct command *reque
                           nameserver_cb *done, void *done_context)
 {
     struct group_host *host = context;
-    if (host->stopping != RUNNING) {
+    if (host->stopping != RUNNING && host->stopping != TRANSFERRING) {
         done(done_context, NULL);
         return;
     }
@@ -264,7 +264,7 @@ static void port_ask_broker(void *context, struct host peer, struct command *req
 static void port_turn_again(void *context)
 {
     struct group_host *host = context;
-    if (host->stopping == RUNNING) {
+    if (host->stopping == RUNNING || host->stopping == TRANSFERRING) {
         turns_again(&host->turns);
     }
 }

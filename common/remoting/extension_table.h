@@ -90,8 +90,8 @@
         "Replaces both at once")                                                                   \
     SERVED(FORWARD_HELLO, 7150, HERE, ACL_ALL, NODE, NOTHING, REQ_IN_RECORD,                       \
         process_forward_hello,                                                                     \
-        "`cluster`, `group`, `memberId`",                                                          \
-        "Allows forwarding on this connection")                                                    \
+        "`cluster`, `group`, `memberId`; optional `stopping`",                                     \
+        "Allows forwarding on this connection. `stopping` waits until all offsets are logged")     \
     SERVED(CHANNEL_CLOSED, 7151, HERE, ACL_ALL, NODE, NOTHING, REQ_IN_RECORD,                      \
         process_channel_closed,                                                                    \
         "`rmqChannel`",                                                                            \

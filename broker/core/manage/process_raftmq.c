@@ -4,6 +4,7 @@
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/manage/processors.h"
+#include "broker/core/replication/forward_hello.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/extension.h"
 
@@ -129,7 +130,9 @@ enum status process_forward_hello(struct broker *broker, struct request *request
                             broker->settings->cluster.text, broker->group->name.text);
     }
     request->channel->member_id = (uint64_t)member;
-    return STATUS_OK;
+    return command_find(request->command, FIELD_STOPPING, &(struct slice){0})
+               ? wind_down_process_notice(broker, request)
+               : STATUS_OK;
 }
 
 enum status process_channel_closed(struct broker *broker, struct request *request)

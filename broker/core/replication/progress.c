@@ -90,12 +90,17 @@ static void propose_oldest(struct broker *broker, size_t budget)
     }
 }
 
+void progress_log_all(struct broker *broker)
+{
+    propose_oldest(broker, SIZE_MAX);
+}
+
 void progress_harden(struct broker *broker)
 {
     if (broker_leads(broker) && broker->ports->quorum_fresh(broker->ports->context)) {
         broker->progress.hard_until_ms =
             clock_monotonic_ms(broker->ports->clock) + PROGRESS_PERIOD_MS;
-        propose_oldest(broker, SIZE_MAX);
+        progress_log_all(broker);
     }
 }
 
@@ -120,7 +125,8 @@ void progress_on_leaving(struct broker *broker, struct channel *channel, struct 
 void progress_tick(struct broker *broker, uint64_t now_ms)
 {
     struct progress *progress = &broker->progress;
-    if (now_ms - progress->clean_ms >= PROGRESS_PERIOD_MS && broker_leads(broker)) {
+    uint64_t period_ms = progress->exposed ? PROGRESS_EXPOSED_PERIOD_MS : PROGRESS_PERIOD_MS;
+    if (now_ms - progress->clean_ms >= period_ms && broker_leads(broker)) {
         propose_oldest(broker, QUEUES_PER_TICK_MAX);
     }
     if (!soft_offsets_oldest(broker->machine, &(struct slice){0}, &(struct slice){0})) {

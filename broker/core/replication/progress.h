@@ -9,11 +9,14 @@
 
 /* How long an offset stays soft, and so how much consumption a crash can repeat. */
 enum { PROGRESS_PERIOD_MS = 5000 };
+/* The same while `exposed`. */
+enum { PROGRESS_EXPOSED_PERIOD_MS = 250 };
 
 /* Times are monotonic milliseconds. A zeroed struct is valid. */
 struct progress {
     uint64_t clean_ms;      /* When no soft offset was last seen to wait. */
     uint64_t hard_until_ms; /* See progress_harden(). */
+    bool exposed;           /* Set by the host: a stop without notice could end the majority. */
 };
 
 /* Keeps a commit as a soft offset, or forwards it for that. Returns false if it has to be logged.
@@ -24,6 +27,9 @@ bool progress_take(struct broker *broker, const struct offset_commit *commit);
  * a soft offset, and so is not to be logged. One that may be `repeated` is logged, since only apply
  * knows what came after its first attempt. */
 bool progress_absorbs(struct broker *broker, const struct operation *operation, bool repeated);
+
+/* Proposes all soft offsets. Only a leader has any. */
+void progress_log_all(struct broker *broker);
 
 /* Proposes all soft offsets, and keeps no new ones for a period. Call before a planned end of this
  * leader's service. */

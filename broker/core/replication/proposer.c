@@ -263,12 +263,35 @@ static bool has_batch_through(const struct list *batches, uint64_t number)
     return false;
 }
 
+bool proposer_has_batch_through(const struct proposer *proposer, uint64_t number)
+{
+    return has_batch_through(&proposer->ready, number) ||
+           has_batch_through(&proposer->proposed, number) ||
+           has_batch_through(&proposer->forwarded, number);
+}
+
+static bool has_requests(const struct list *batches)
+{
+    LIST_FOREACH(at, batches)
+    {
+        const struct batch *batch = CONTAINER_OF(at, struct batch, link);
+        if (batch->waiter_count > batch->of_leader_count) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool proposer_has_requests(const struct proposer *proposer)
+{
+    return has_requests(&proposer->ready) || has_requests(&proposer->proposed) ||
+           has_requests(&proposer->forwarded);
+}
+
 enum status proposer_respond_last(struct proposer *proposer, const struct request *request)
 {
     uint64_t last = request->channel->last_batch;
-    if (last != BATCH_RELAYED && !has_batch_through(&proposer->ready, last) &&
-        !has_batch_through(&proposer->proposed, last) &&
-        !has_batch_through(&proposer->forwarded, last)) {
+    if (last != BATCH_RELAYED && !proposer_has_batch_through(proposer, last)) {
         return STATUS_OK;
     }
     // Operations end in their order, and this one does not wait for company.

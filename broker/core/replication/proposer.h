@@ -105,6 +105,11 @@ void proposer_add(struct proposer *proposer, const struct waiter *waiter);
 /* Whether all that is ready may wait for further operations. */
 bool proposer_only_riders(const struct proposer *proposer);
 
+/* Whether a batch with this number or a lower one has not ended. */
+bool proposer_has_batch_through(const struct proposer *proposer, uint64_t number);
+/* Whether an operation is under way that would outlast this replica's leadership. */
+bool proposer_has_requests(const struct proposer *proposer);
+
 /* If operations of the request's channel are still under way, respond to the request once they have
  * ended, and return STATUS_PENDING. Otherwise STATUS_OK, or an error of proposer_begin(). */
 enum status proposer_respond_last(struct proposer *proposer, const struct request *request);

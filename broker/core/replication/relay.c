@@ -27,6 +27,7 @@ struct relayed {
     uint64_t refused_ms;  /* When that leader said that it does not lead; 0: it did not. */
     uint64_t orphaned_ms; /* When that leader was seen to have a successor; or 0. */
     bool copy_only;
+    bool gets_response;
     bool mute;    /* No answer is better than a refusal. */
     bool leaving; /* A copy that no later one repeats: a client left a group. */
     bool watch;   /* The leader may hold it for POP_WATCH_MS. */
@@ -45,17 +46,18 @@ struct relay {
     struct list sent;
     struct list stalled; /* struct channel.in_stalled */
     size_t count;
+    size_t writes;     /* Of those; see is_write(). */
     uint64_t taken;    /* So many requests were. */
     size_t kept_bytes; /* In frames. */
     int32_t next_opaque;
     bool missed_leaving; /* The leader has not been told of a client that is gone. */
 };
 
-/* Opaques of relayed frames are negative, those of forwarded batches positive; the smallest one is
- * SPARE_OPAQUE. */
+/* Opaques of relayed frames are negative, those of forwarded batches positive; the smallest are
+ * SPARE_OPAQUE and WIND_DOWN_OPAQUE. */
 static int32_t next_opaque(struct relay *relay)
 {
-    relay->next_opaque = relay->next_opaque == INT32_MIN + 1 ? -1 : relay->next_opaque - 1;
+    relay->next_opaque = relay->next_opaque == WIND_DOWN_OPAQUE + 1 ? -1 : relay->next_opaque - 1;
     return relay->next_opaque;
 }
 
@@ -97,6 +99,22 @@ static struct channel *channel_of(const struct relay *relay, const struct relaye
     return channels_find(&relay->broker->channels, relayed->to.channel_id);
 }
 
+static bool is_write(const struct relayed *relayed)
+{
+    return !relayed->copy_only &&
+           (relayed->to.oneway || request_has_trait(relayed->to.code, REQ_NUMBERED));
+}
+
+/* A one-way send or decision gets a response too, which its client never sees. Otherwise a replica
+ * that does not lead yet, or any more, would reject it unnoticed. */
+static bool gets_response(const struct relay *relay, const struct command *request, bool copy_only)
+{
+    enum { WRITES_MAX = RELAY_WAITING_MAX / 8 }; // A flood must not fill the relay and be rejected.
+    return !command_is_oneway(request) ||
+           (!copy_only && request_has_trait(request->code, REQ_NUMBERED) &&
+            relay->writes < WRITES_MAX);
+}
+
 static void keep_frame(struct relay *relay, struct relayed *relayed, const struct command *request)
 {
     command_encode(request, &relayed->frame);
@@ -128,6 +146,7 @@ static void relayed_free(struct relay *relay, struct relayed *relayed)
     list_remove(&relayed->link);
     buf_close(&relayed->principal);
     holder_return(relayed->holder, SHARE_RELAYED, 1);
+    relay->writes -= is_write(relayed);
     free(relayed);
     relay->count--;
 }
@@ -188,6 +207,7 @@ enum status relay_request(struct relay *relay, const struct request *request, en
     relayed->holder = holder;
     holder_take(holder, SHARE_RELAYED, 1);
     relayed->copy_only = copy_only;
+    relayed->gets_response = gets_response(relay, request->command, copy_only);
     relayed->mute = mute;
     relayed->watch = request->command->code == REQUEST_NOTIFICATION &&
                      command_find(request->command, POP_FIELD_WATCH, &(struct slice){0});
@@ -200,7 +220,8 @@ enum status relay_request(struct relay *relay, const struct request *request, en
     relayed->since_ms = clock_monotonic_ms(broker->ports->clock);
     list_append(&relay->held, &relayed->link);
     relay->count++;
-    if (hold || (room && !copy_only && !command_is_oneway(request->command))) {
+    relay->writes += is_write(relayed);
+    if (hold || (room && !copy_only && relayed->gets_response)) {
         keep_frame(relay, relayed, request->command);
     }
     if (!hold) {
@@ -224,13 +245,18 @@ size_t relay_count(const struct relay *relay)
     return relay->count;
 }
 
+bool relay_has_writes(const struct relay *relay)
+{
+    return relay->writes > 0;
+}
+
 bool relay_congested(const struct relay *relay)
 {
     return leader_out(relay) == NULL;
 }
 
-/* Send to the leader, to whom the way is free, and move to the sent ones; a oneway request is done
- * with and freed. */
+/* Send to the leader, to whom the way is free, and move to the sent ones; a request that gets no
+ * response is freed. */
 static void send(struct relay *relay, struct relayed *relayed, const struct command *request)
 {
     struct broker *broker = relay->broker;
@@ -246,6 +272,9 @@ static void send(struct relay *relay, struct relayed *relayed, const struct comm
     relayed->refused_ms = 0;
     relayed->orphaned_ms = 0;
     copy.opaque = relayed->opaque;
+    if (relayed->gets_response) {
+        copy.flag &= ~COMMAND_FLAG_ONEWAY;
+    }
     copy.code = command_is_rehearsal(request) ? REQUEST_RAFTMQ_REHEARSE : request->code;
     copy.code = relayed->to.serial.age_ms > 0 ? REQUEST_RAFTMQ_REPEAT : copy.code;
     command_add(&copy, FIELD_FORWARD_CHANNEL, slice_text(channel));
@@ -264,7 +293,7 @@ static void send(struct relay *relay, struct relayed *relayed, const struct comm
         relay_channel_closed(relay, relayed->to.channel_id);
     }
     broker->counters.forwarded++;
-    if (command_is_oneway(request)) {
+    if (command_is_oneway(&copy)) {
         relayed->opaque = 0;
         relayed_free(relay, relayed); // The leader will not answer.
         return;

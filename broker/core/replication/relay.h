@@ -46,6 +46,8 @@ void relay_channel_closed(struct relay *relay, uint64_t channel_id);
 
 /* The requests that count against RELAY_WAITING_MAX. */
 size_t relay_count(const struct relay *relay);
+/* Whether a send, a decision or a one-way request is still under way. */
+bool relay_has_writes(const struct relay *relay);
 /* Nothing more can go to the leader now. */
 bool relay_congested(const struct relay *relay);
 /* A client that the leader has heard of from us left a group, and it could not be told. */

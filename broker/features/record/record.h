@@ -58,6 +58,7 @@ bool catch_up_is_survivor(const struct broker *broker);
  * rejects it after leaderWaitMs. Returns STATUS_PENDING, or STATUS_NO_LEADER if too many bytes are
  * held already. */
 enum status catch_up_hold(struct broker *broker, struct request *request);
+bool catch_up_holds_requests(const struct broker *broker);
 
 /* Whether this is a local client's signed request, and this replica's copy of the signing user may
  * be out of date. */

@@ -15,6 +15,7 @@ enum {
 
 struct client_conn {
     struct list link; /* In host->clients. */
+    struct list of_member;
     struct group_host *host;
     struct conn *conn;
     struct channel *channel;
@@ -107,7 +108,21 @@ static void on_conn_command(struct conn *conn, const struct command *command, st
     if (channel->failed_logins != failed_logins) {
         conn_note_failed_login(conn);
     }
+    if (channel->member_id != 0 && !list_linked(&client->of_member)) {
+        list_append(&client->host->clients.of_members, &client->of_member);
+    }
     place(client);
+}
+
+bool group_clients_has_member(const struct group_host *host, uint64_t id)
+{
+    LIST_FOREACH(at, &host->clients.of_members)
+    {
+        if (CONTAINER_OF(at, struct client_conn, of_member)->channel->member_id == id) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void group_clients_tick(struct group_host *host)
@@ -188,6 +203,7 @@ static void on_conn_close(struct conn *conn, enum status why)
     descriptor_return_client();
     broker_channel_close(&host->broker, client->channel);
     list_remove(&client->link);
+    list_remove(&client->of_member);
     free(client);
     report_closed(host);
 }
@@ -274,6 +290,7 @@ enum status group_clients_open(struct group_host *host)
 {
     struct host address = host->group->client_bind;
     list_init(&host->clients.connections);
+    list_init(&host->clients.of_members);
     init_places(host);
     enum status status =
         listener_open(&host->clients.listener, &host->loop, address, group_on_pending, host);

@@ -27,6 +27,7 @@ struct group_clients {
     bool paused;             /* See group_clients_dismiss(). */
     struct list connections; /* Owns each struct client_conn until its connection has closed. */
     size_t count;
+    struct list of_members; /* Those over which other replicas forward. */
     /* The connections within maxConnections and the clients' file descriptors; the others are in
      * reserved places. It is a heap so that it can be sampled by index. */
     struct heap ordinary;
@@ -56,6 +57,8 @@ void group_clients_dismiss(struct group_host *host, floating_set closing, floati
 /* The connections that count against maxConnections, each with its user or else its address.
  * Borrows `clients`. */
 struct bound_items group_clients_items(const struct group_clients *clients);
+/* Whether that member has a connection for forwarding to this replica. */
+bool group_clients_has_member(const struct group_host *host, uint64_t id);
 /* Listen on the VIP port too, or log why not. */
 void group_open_vip(struct group_host *host);
 /* Stop listening and close every connection. Calls on_closed once when the last one is gone,

@@ -1,6 +1,7 @@
 #include "broker/host/members/group_succession.h"
 
 #include "broker/host/group_internal.h"
+#include "broker/host/rules/presence.h"
 
 #include <inttypes.h>
 
@@ -26,6 +27,8 @@ void group_succession_tick(struct group_host *host, uint64_t now)
     struct probations *probations = &succession->probations;
     struct replica_view view;
     replica_host_view(host->replica, &view);
+    host->broker.progress.exposed =
+        presence_may_end_unannounced(&view, host->group->election_timeout_ms);
     probations->rules = (struct probation_rules){
         .self_id = host->settings->node_id,
         .election_timeout_ms = host->group->election_timeout_ms,

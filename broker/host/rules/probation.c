@@ -1,10 +1,9 @@
 #include "broker/host/rules/probation.h"
 
+#include "broker/host/rules/presence.h"
+
 enum {
     RELAPSES_MAX = 8,
-    /* Idle followers report to each other after 1.5 election timeouts, at their next slow tick. */
-    SILENCE_TIMEOUTS = 3,
-    SILENCE_SLACK_MS = 500,
     RELINK_MS = 5000, /* After this replica's own absence, its links return one by one. */
 };
 
@@ -46,30 +45,6 @@ static const struct replica_member_view *find_voter(const struct replica_view *v
     return NULL;
 }
 
-static uint64_t silence_max_ms(const struct probations *all)
-{
-    return (SILENCE_TIMEOUTS * all->rules.election_timeout_ms) + SILENCE_SLACK_MS;
-}
-
-static bool is_heard(const struct probations *all, const struct replica_member_view *member)
-{
-    // One direction suffices, because a change of a hello's flags renews the other.
-    bool linked = member->connected || member->feature_level != 0;
-    return linked && (member->last_contact_ms_ago <= silence_max_ms(all) ||
-                      (member->reported && member->report_ms_ago <= silence_max_ms(all)));
-}
-
-static bool hears_majority(const struct probations *all, const struct replica_view *view)
-{
-    int balance = 0;
-    for (size_t i = 0; i < view->member_count; i++) {
-        if (view->members[i].role == REPLICA_MEMBER_VOTER) {
-            balance += is_heard(all, &view->members[i]) ? 1 : -1;
-        }
-    }
-    return balance > 0;
-}
-
 /* Only the leader can tell. Under load no follower ever has all, so it asks how old the lack is. */
 static bool keeps_up(struct probation *probation, const struct replica_view *view,
                      const struct replica_member_view *member, uint64_t now_ms)
@@ -103,8 +78,8 @@ static void watch_members(struct probations *all, const struct replica_view *vie
         const struct replica_member_view *member =
             probation->relapses == 0 ? NULL : find_voter(view, probation->id);
         if (member != NULL) {
-            if (keeps_up(probation, view, member, now_ms) && is_heard(all, member) &&
-                !member->disk_faulty) {
+            if (keeps_up(probation, view, member, now_ms) &&
+                presence_hears(member, all->rules.election_timeout_ms) && !member->disk_faulty) {
                 credit(probation, passed_ms);
             } else if (now_ms >= all->witness_since_ms + RELINK_MS) {
                 probation->left_ms = probation->length_ms;
@@ -145,7 +120,8 @@ uint64_t probations_observe(struct probations *all, const struct replica_view *v
 {
     uint64_t passed_ms = now_ms - all->observed_ms;
     all->observed_ms = now_ms;
-    if (passed_ms > silence_max_ms(all) || !hears_majority(all, view)) {
+    if (passed_ms > presence_silence_max_ms(all->rules.election_timeout_ms) ||
+        presence_spare_voters(view, all->rules.election_timeout_ms) < 0) {
         all->witness_since_ms = 0;
         all->leader_id = 0; // It may miss a handover.
         return 0;

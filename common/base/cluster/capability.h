@@ -86,7 +86,8 @@
     X(LOCK_LEASES, 6, "Most renewals of queue locks are not logged")                               \
     X(GATEWAY_SHORTCUTS, 6, "Busy gRPC clients reach leaders directly")                            \
     X(POP_WATCHES, 6, "Idle simple consumers do not poll")                                         \
-    X(LIVE_ADDRESS, 6, "`brokerIP1` and `listenPort` change at run time")
+    X(LIVE_ADDRESS, 6, "`brokerIP1` and `listenPort` change at run time")                          \
+    X(STOP_NOTICES, 7, "A stop of all nodes keeps the latest consumer offsets")
 // clang-format on
 
 /* A capability's value is its level, so that constant tables can hold it. */

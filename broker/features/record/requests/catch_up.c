@@ -113,6 +113,11 @@ enum status catch_up_hold(struct broker *broker, struct request *request)
     return STATUS_PENDING;
 }
 
+bool catch_up_holds_requests(const struct broker *broker)
+{
+    return broker->cluster->catch_up.held_size > 0;
+}
+
 enum status process_catch_up(struct broker *broker, struct request *request)
 {
     if (!broker_leads(broker) || request->channel->via != NULL) {

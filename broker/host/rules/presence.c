@@ -1,0 +1,48 @@
+#include "broker/host/rules/presence.h"
+
+#include "common/base/cluster/capability.h"
+
+enum {
+    /* Idle followers report to each other after 1.5 election timeouts, at their next slow tick. */
+    SILENCE_TIMEOUTS = 3,
+    SILENCE_SLACK_MS = 500,
+};
+
+uint64_t presence_silence_max_ms(uint64_t election_timeout_ms)
+{
+    return (SILENCE_TIMEOUTS * election_timeout_ms) + SILENCE_SLACK_MS;
+}
+
+bool presence_hears(const struct replica_member_view *member, uint64_t election_timeout_ms)
+{
+    uint64_t max_ms = presence_silence_max_ms(election_timeout_ms);
+    // One direction suffices, because a change of a hello's flags renews the other.
+    bool linked = member->connected || member->feature_level != 0;
+    return linked && (member->last_contact_ms_ago <= max_ms ||
+                      (member->reported && member->report_ms_ago <= max_ms));
+}
+
+int presence_spare_voters(const struct replica_view *view, uint64_t election_timeout_ms)
+{
+    int voters = 0;
+    int heard = 0;
+    for (size_t i = 0; i < view->member_count; i++) {
+        if (view->members[i].role == REPLICA_MEMBER_VOTER) {
+            voters++;
+            heard += presence_hears(&view->members[i], election_timeout_ms);
+        }
+    }
+    return heard - ((voters / 2) + 1);
+}
+
+bool presence_may_end_unannounced(const struct replica_view *view, uint64_t election_timeout_ms)
+{
+    for (size_t i = 0; i < view->member_count; i++) {
+        const struct replica_member_view *member = &view->members[i];
+        if (member->role == REPLICA_MEMBER_VOTER && member->feature_level != 0 &&
+            !LEVEL_HAS(member->feature_level, CAPABILITY_STOP_NOTICES)) {
+            return presence_spare_voters(view, election_timeout_ms) <= 0;
+        }
+    }
+    return false;
+}
