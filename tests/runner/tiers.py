@@ -37,6 +37,7 @@ SEEDS = {
         "sim/cluster_correct": "correct",
         "sim/cluster_settling": "settling",
         "sim/cluster_unlogged": "unlogged",
+        "sim/cluster_stops": "stops",
     },
     Tier.LONG: {
         "sim/cluster_repeats": "repeat --count 8",
@@ -44,6 +45,7 @@ SEEDS = {
         "sim/cluster_mixed": "mixed",
         "sim/cluster_settling_more": "settling --first 43 --count 420",
         "sim/cluster_unlogged_more": "unlogged --first 21 --count 200",
+        "sim/cluster_stops_more": "stops --first 21 --count 200",
         # Their chaos lasts longer than that of mixed seeds.
         "sim/cluster_operations": "operations",
         "sim/cluster_mirror": "mirror",

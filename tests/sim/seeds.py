@@ -14,6 +14,7 @@
     seeds.py names BINARY [--count N] [--first N]   a topic that is deleted during outages
     seeds.py settling BINARY [--count N] [--first N]   elections stop under constant faults
     seeds.py unlogged BINARY [--count N] [--first N]   soft offsets and lock renewals
+    seeds.py stops BINARY [--count N] [--first N]      orderly stops under one-way requests
     seeds.py correct BINARY [--count N] [--first N]  applications that make no mistake
     seeds.py history BINARY [--count N] [--first N]  retention by topic, purges and tiering
     seeds.py archive BINARY [--count N] [--first N]  clusters with an archive
@@ -272,6 +273,10 @@ def unlogged(options):
                      "failures that lost soft offsets", "rewinds behind a former leader"])
 
 
+def stops(options):
+    return run_kind(options, ["--stops"], 20, ["commits read during stops"])
+
+
 def correct(options):
     return run_kind(options, ["--correct", "--light"], 12, LEAST_OF_CORRECT)
 
@@ -342,7 +347,7 @@ def main():
     modes = {"fresh": fresh, "mixed": mixed, "corpus": corpus, "repeat": repeat,
              "operations": operations, "large": large,
              "mirror": mirror, "archive": archive, "history": history, "lineages": lineages,
-             "names": names, "settling": settling, "unlogged": unlogged,
+             "names": names, "settling": settling, "unlogged": unlogged, "stops": stops,
              "correct": correct, "long": long_run}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)

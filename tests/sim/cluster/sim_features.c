@@ -54,6 +54,7 @@ static const struct {
     {SIM_WITH(OPERATIONS), SIM_WITH(IDEMPOTENT), "a home of keys cannot be retired"},
     {SIM_WITH(SETTLING), ~SIM_WITH(SETTLING), "its script has one fault, and needs level 6"},
     {SIM_WITH(UNLOGGED), ~SIM_WITH(UNLOGGED), "its script times its faults, and needs level 6"},
+    {SIM_WITH(STOPS), ~SIM_WITH(STOPS), "its script needs a healthy majority"},
 };
 
 const char *sim_feature_option(enum sim_feature feature)

@@ -30,7 +30,8 @@
     X(LIGHT, "--light", 90)                                                                        \
     X(GLACIAL, "--glacial", 0)                                                                     \
     X(SETTLING, "--settling", 0)                                                                   \
-    X(UNLOGGED, "--unlogged", 0)
+    X(UNLOGGED, "--unlogged", 0)                                                                   \
+    X(STOPS, "--stops", 0)
 
 enum sim_feature {
 #define SIM_FEATURE_ENUM(name, option, percent) SIM_FEATURE_##name,

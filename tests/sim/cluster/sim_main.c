@@ -10,6 +10,7 @@
  *               [--names]              a topic is deleted and used again during outages
  *               [--settling]           elections stop under a constant fault
  *               [--unlogged]           soft offsets and lock renewals meet changes of leader
+ *               [--stops]              orderly stops under one-way requests
  *               [--history]            topics have their own retention, and are purged
  *               [--archive]            the nodes have an archive, in a store with faults
  *               [--lmqs]               some messages also go to LMQs
@@ -127,6 +128,7 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("failures that lost soft offsets", r->unlogged.repeats)                                      \
     X("rewinds behind a former leader", r->unlogged.rewinds)                                       \
     X("elections under constant faults", r->settling_elections)                                    \
+    X("commits read during stops", r->commits_during_stops)                                        \
     X("deferred deletions", r->names.deletions)                                                    \
     X("deferred creations", r->names.creations)                                                    \
     X("sends before a late deletion", r->names.unaware)                                            \

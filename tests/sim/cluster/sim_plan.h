@@ -69,6 +69,7 @@ struct sim_plan {
     bool names;           /* With `lineages`: the history is that of sim_names.h. */
     bool settling;        /* The history is that of sim_settling.h. */
     bool unlogged;        /* Or that of sim_unlogged.h. */
+    bool stops;           /* Or that of sim_stops.h. */
     bool archive;         /* The nodes have one, in the store of sim_objects.h. */
     bool history;         /* Topics change their retention, and are purged. */
     bool agents;          /* Most clients have one. */

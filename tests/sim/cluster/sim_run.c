@@ -14,6 +14,7 @@
 #include "tests/sim/cluster/sim_policy.h"
 #include "tests/sim/cluster/sim_progress.h"
 #include "tests/sim/cluster/sim_settling.h"
+#include "tests/sim/cluster/sim_stops.h"
 #include "tests/sim/cluster/sim_twins.h"
 #include "tests/sim/cluster/sim_users.h"
 #include "tests/sim/cluster/sim_watch.h"
@@ -237,6 +238,8 @@ static void run_history(const struct sim_plan *plan, uint64_t seed, struct sim_r
         sim_objects_heal();
     } else if (plan->settling) {
         result->settling_elections = sim_settling_run(plan, seed);
+    } else if (plan->stops) {
+        result->commits_during_stops = sim_stops_run();
     } else if (plan->unlogged) {
         result->unlogged = sim_unlogged_run(plan);
     } else if (plan->lineages) {
@@ -269,6 +272,9 @@ static void draw_plan(struct sim_plan *plan, const struct sim_run_options *optio
     }
     if (features & SIM_WITH(UNLOGGED)) {
         sim_unlogged_draw(plan);
+    }
+    if (features & SIM_WITH(STOPS)) {
+        sim_stops_draw(plan);
     }
     plan->agents = features & SIM_WITH(AGENTS);
     plan->archive = features & SIM_WITH(ARCHIVE);

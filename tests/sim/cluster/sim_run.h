@@ -49,6 +49,7 @@ struct sim_result {
     uint64_t frames_repaired;
     uint64_t stores_fetched; /* Without the log. */
     uint64_t settling_elections;
+    uint64_t commits_during_stops;
     struct sim_unlogged_counts unlogged;
     uint64_t laggards;     /* Replicas that declined leadership because of what is to be applied. */
     uint64_t readers_sent; /* To followers, and */
