@@ -38,6 +38,7 @@ SEEDS = {
         "sim/cluster_resets": "resets",
         "sim/cluster_settling": "settling",
         "sim/cluster_unlogged": "unlogged",
+        "sim/cluster_stops": "stops",
     },
     Tier.LONG: {
         "sim/cluster_repeats": "repeat --count 8",
@@ -46,6 +47,7 @@ SEEDS = {
         "sim/cluster_resets_more": "resets --first 21 --count 200",
         "sim/cluster_settling_more": "settling --first 43 --count 420",
         "sim/cluster_unlogged_more": "unlogged --first 21 --count 200",
+        "sim/cluster_stops_more": "stops --first 21 --count 200",
         # Their chaos lasts longer than that of mixed seeds.
         "sim/cluster_operations": "operations",
         "sim/cluster_mirror": "mirror",

@@ -9,11 +9,14 @@
 
 /* How long an offset stays soft, and so how much consumption a crash can repeat. */
 enum { PROGRESS_PERIOD_MS = 5000 };
+/* The same while `exposed`. */
+enum { PROGRESS_EXPOSED_PERIOD_MS = 250 };
 
 /* Times are monotonic milliseconds. A zeroed struct is valid. */
 struct progress {
     uint64_t clean_ms;      /* When no soft offset was last seen to wait. */
     uint64_t hard_until_ms; /* See progress_harden(). */
+    bool exposed;           /* Set by the host: a stop without notice could end the majority. */
 };
 
 /* Keeps plain progress as a soft offset. Returns false if it has to be proposed. */
@@ -21,6 +24,9 @@ bool progress_take(struct broker *broker, const struct offset_commit *commit);
 
 /* Proposes the soft offsets of one consumer group and topic. */
 void progress_log_row(struct broker *broker, struct slice group, struct slice topic);
+
+/* Proposes all soft offsets. Only a leader has any. */
+void progress_log_all(struct broker *broker);
 
 /* Proposes all soft offsets, and keeps no new ones for a period. Call before a planned end of this
  * leader's service. */

@@ -270,6 +270,24 @@ bool proposer_has_batch_through(const struct proposer *proposer, uint64_t number
            has_batch_through(&proposer->forwarded, number);
 }
 
+static bool has_requests(const struct list *batches)
+{
+    LIST_FOREACH(at, batches)
+    {
+        const struct batch *batch = CONTAINER_OF(at, struct batch, link);
+        if (batch->waiter_count > batch->of_leader_count) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool proposer_has_requests(const struct proposer *proposer)
+{
+    return has_requests(&proposer->ready) || has_requests(&proposer->proposed) ||
+           has_requests(&proposer->forwarded);
+}
+
 enum status proposer_respond_last(struct proposer *proposer, const struct request *request)
 {
     uint64_t last = request->channel->last_batch;

@@ -87,6 +87,7 @@
     X(GATEWAY_SHORTCUTS, 6, "Busy gRPC clients reach leaders directly")                            \
     X(POP_WATCHES, 6, "Idle simple consumers do not poll")                                         \
     X(LIVE_ADDRESS, 6, "`brokerIP1` and `listenPort` change at run time")                          \
+    X(STOP_NOTICES, 7, "A stop of all nodes keeps the latest consumer offsets")                    \
     X(LASTING_RESETS, 7, "The leader judges all [commits](offsets.md), and none undoes a reset")
 // clang-format on
 

@@ -55,6 +55,7 @@ static const struct {
     {SIM_WITH(RESETS), ~SIM_WITH(RESETS), "its script has its own consumers, and needs level 7"},
     {SIM_WITH(SETTLING), ~SIM_WITH(SETTLING), "its script has one fault, and needs level 6"},
     {SIM_WITH(UNLOGGED), ~SIM_WITH(UNLOGGED), "its script times its faults, and needs level 6"},
+    {SIM_WITH(STOPS), ~SIM_WITH(STOPS), "its script needs a healthy majority"},
 };
 
 const char *sim_feature_option(enum sim_feature feature)

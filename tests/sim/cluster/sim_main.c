@@ -11,6 +11,7 @@
  *               [--settling]           elections stop under a constant fault
  *               [--resets]             offsets are reset under hung consumers
  *               [--unlogged]           soft offsets and lock renewals meet changes of leader
+ *               [--stops]              orderly stops under one-way requests
  *               [--history]            topics have their own retention, and are purged
  *               [--archive]            the nodes have an archive, in a store with faults
  *               [--lmqs]               some messages also go to LMQs
@@ -129,6 +130,7 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("failures that lost soft offsets", r->unlogged.repeats)                                      \
     X("rewinds behind a former leader", r->unlogged.rewinds)                                       \
     X("elections under constant faults", r->settling_elections)                                    \
+    X("commits read during stops", r->commits_during_stops)                                        \
     X("deferred deletions", r->names.deletions)                                                    \
     X("deferred creations", r->names.creations)                                                    \
     X("sends before a late deletion", r->names.unaware)                                            \
