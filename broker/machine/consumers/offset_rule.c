@@ -7,15 +7,17 @@ bool offset_undoes(const struct offset_reset *reset, int64_t offset)
     return offset < reset->to || (reset->from > reset->to && offset >= reset->from);
 }
 
-/* Consumers may still stand where the previous reset found them. Of the two places, `from` is the
- * first beyond the target, so that a commit of either one counts as undoing. */
+/* Consumers may still stand where the previous reset found them. Of those places, `from` is the
+ * first beyond the target, so that a commit of any of them counts as undoing. */
 static struct offset_reset next_reset(const struct offset_state *state, int64_t to, uint64_t index)
 {
     const struct offset_reset *last = &state->reset;
     bool is_open = last->index != 0 && (last->followed_index == 0 || last->from > last->to);
     int64_t low = is_open ? i64_min(last->from, state->offset) : state->offset;
     int64_t high = is_open ? i64_max(last->from, state->offset) : state->offset;
-    return (struct offset_reset){index, 0, low <= to && high > to ? high : low, to};
+    int64_t farthest = is_open ? i64_max(last->farthest, high) : high;
+    high = high > to ? high : farthest;
+    return (struct offset_reset){index, 0, low <= to && high > to ? high : low, to, farthest};
 }
 
 void offset_follow(struct offset_state *state, int64_t offset, uint64_t index)
@@ -27,7 +29,9 @@ void offset_follow(struct offset_state *state, int64_t offset, uint64_t index)
         reset->followed_index = index;
     }
     if (reset->index != 0 && offset_undoes(reset, offset)) { // A replay's end, or a rewind.
-        reset->from = reset->to = i64_min(reset->to, offset);
+        bool goes_on = offset > reset->to && offset < reset->farthest;
+        reset->to = i64_min(reset->to, offset);
+        reset->from = goes_on ? reset->farthest : reset->to;
     }
 }
 

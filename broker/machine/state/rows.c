@@ -312,12 +312,14 @@ void offset_reset_encode(const struct offset_reset *reset, uint8_t *out)
     le64_put(out + 8, reset->followed_index);
     le64_put(out + 16, (uint64_t)reset->from);
     le64_put(out + 24, (uint64_t)reset->to);
+    le64_put(out + 32, (uint64_t)reset->farthest);
 }
 
 struct offset_reset offset_reset_decode(const uint8_t *bytes)
 {
     return (struct offset_reset){le64_get(bytes), le64_get(bytes + 8),
-                                 (int64_t)le64_get(bytes + 16), (int64_t)le64_get(bytes + 24)};
+                                 (int64_t)le64_get(bytes + 16), (int64_t)le64_get(bytes + 24),
+                                 (int64_t)le64_get(bytes + 32)};
 }
 
 int64_t offsets_row_get(struct slice value, uint32_t queue_id)

@@ -66,10 +66,11 @@ struct offset_reset {
     uint64_t followed_index; /* and of the first commit by a consumer that followed it; or 0. */
     int64_t from;
     int64_t to;
+    int64_t farthest; /* The highest `from` of this reset and of those that it has corrected. */
 };
 
 /* From feature level 7 on, OFFSETS_END and a reset for each of the first queues may follow. */
-enum { OFFSETS_END = -2, OFFSET_RESET_SIZE = 32 };
+enum { OFFSETS_END = -2, OFFSET_RESET_SIZE = 40 };
 void offset_reset_encode(const struct offset_reset *reset, uint8_t *out);
 struct offset_reset offset_reset_decode(const uint8_t *bytes);
 

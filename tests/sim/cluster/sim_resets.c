@@ -202,6 +202,9 @@ uint64_t sim_resets_run(const struct sim_plan *plan)
     sim_process_start(sim_host_new("consumers", STORY_CLIENT_ADDRESS), client_main, NULL,
                       on_client_death, NULL);
     while (!story.ended) {
+        if (sim_now_us() > UINT64_C(900) * SIM_SECOND) {
+            sim_violation("lasting resets", "the consumers of %s never finish", story.group);
+        }
         watch_until(sim_now_us() + sim_between(SIM_FAULT, SIM_SECOND, UINT64_C(6) * SIM_SECOND));
         size_t node = sim_draw(SIM_FAULT, plan->nodes);
         if (sim_node_broker(node, 0) != NULL) {

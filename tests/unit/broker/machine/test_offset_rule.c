@@ -5,32 +5,13 @@
 
 enum { END = 100, NOW_MS = 1000, RESET = 7, ENTRY = 9 };
 
-#define AT(offset)                                                                                 \
-    {                                                                                              \
-        offset, END, .held = false                                                                 \
-    }
-#define HELD(from, to)                                                                             \
-    {                                                                                              \
-        to, END, true,                                                                             \
-        {                                                                                          \
-            RESET, 0, from, to                                                                     \
-        }                                                                                          \
-    }
-#define AFTER(from, to, offset)                                                                    \
-    {                                                                                              \
-        offset, END, false,                                                                        \
-        {                                                                                          \
-            RESET, RESET + 1, from, to                                                             \
-        }                                                                                          \
-    }
-#define RAISE(to, reset)                                                                           \
-    {                                                                                              \
-        {.offset = (to)}, .follows = (reset)                                                       \
-    }
-#define SET(to, reset)                                                                             \
-    {                                                                                              \
-        {.offset = (to)}, true, NOW_MS, .follows = (reset)                                         \
-    }
+// clang-format off
+#define AT(offset) {offset, END, .held = false}
+#define HELD(from, to) {to, END, true, {RESET, 0, from, to, from}}
+#define AFTER(from, to, offset) {offset, END, false, {RESET, RESET + 1, from, to, from}}
+#define RAISE(to, reset) {{.offset = (to)}, .follows = (reset)}
+#define SET(to, reset) {{.offset = (to)}, true, NOW_MS, .follows = (reset)}
+// clang-format on
 
 static const struct {
     const char *name;

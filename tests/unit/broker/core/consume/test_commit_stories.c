@@ -214,6 +214,18 @@ STORY(a_corrected_reset_holds_too)
     }
 }
 
+STORY(a_replay_that_was_extended_holds_to_its_end)
+{
+    struct harness_pipe *hung = hung_at(150);
+    reset(100);
+    reset(80);
+    struct harness_pipe *successor = consumer(PUSH);
+    fetch(successor, 80, 120, 80);
+    tell(successor, 110);
+    tell(hung, 150);
+    assert_int_equal(stored(), 110);
+}
+
 STORY(a_former_owner_is_ignored_after_its_successor_has_followed)
 {
     struct harness_pipe *hung = hung_at(1);
@@ -373,6 +385,7 @@ int main(void)
         EVERYWHERE(a_hung_consumer_does_not_skip_a_replay),
         IN_A_QUEUE(a_cpp_push_consumer_is_told_to_drop_its_messages),
         EVERYWHERE(a_corrected_reset_holds_too),
+        EVERYWHERE(a_replay_that_was_extended_holds_to_its_end),
         EVERYWHERE(a_former_owner_is_ignored_after_its_successor_has_followed),
         EVERYWHERE(a_consumer_that_has_missed_the_reset_is_moved),
         EVERYWHERE(a_pull_consumer_commits_only_what_it_has_pulled_since),
