@@ -258,7 +258,11 @@ uint64_t replica_due_ms(const struct replica *replica)
     if (replica->doubt_deadline_ms != 0 && replica->doubt_deadline_ms < due) {
         due = replica->doubt_deadline_ms;
     }
-    if (replica->transfer.phase != TRANSFER_NONE && replica->transfer.deadline_ms < due) {
+    // C-Raft ends a leader's transfer that has begun, also after the deadline.
+    bool times_out = replica_raft_state(replica) == RAFT_LEADER
+                         ? replica->transfer.phase == TRANSFER_WAITING
+                         : replica->transfer.phase != TRANSFER_NONE;
+    if (times_out && replica->transfer.deadline_ms < due) {
         due = replica->transfer.deadline_ms;
     }
     uint64_t deferred_due = replica_deferred_due_ms(replica);

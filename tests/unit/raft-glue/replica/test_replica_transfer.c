@@ -96,6 +96,26 @@ static void open_led(struct fixture *f, uint64_t second, uint64_t third)
     f->sent_count = 0;
 }
 
+/* A time that stays due would make the loop spin. */
+static void a_transfer_that_outlasts_its_deadline_leaves_nothing_due(void **state)
+{
+    (void)state;
+    struct fixture f;
+    enum status end = STATUS_PENDING;
+    open_led(&f, 3, 3);
+    replica_transfer(f.replica, 2, on_end, &end);
+    for (unsigned i = 0; i < 3; i++) { // The election timeout grows meanwhile.
+        backoff_on_failed_election(&f.replica->backoff, f.now);
+        f.replica->backoff.alarms = 4;
+        fixture_append_result(&f, 3, 3);
+        f.now += FIXTURE_E;
+        replica_tick(f.replica);
+        assert_int_equal(end, STATUS_PENDING);
+        assert_true(replica_due_ms(f.replica) > f.now);
+    }
+    fixture_close(&f);
+}
+
 /* Whom the leader hands over to if nobody is named; 0: to nobody yet. */
 static uint64_t chosen(struct fixture *f, enum status *end)
 {
@@ -151,6 +171,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_transfer_waits_until_the_target_has_everything),
+        cmocka_unit_test(a_transfer_that_outlasts_its_deadline_leaves_nothing_due),
         cmocka_unit_test(a_transfer_to_a_silent_target_is_given_up),
         cmocka_unit_test(a_transfer_ends_when_the_library_has_ended_it),
         cmocka_unit_test(who_has_most_of_the_log_is_chosen),
