@@ -1,6 +1,6 @@
 /* One reset of one queue's offset, under two push consumers (docs/reference/offsets.md).
  *
- * The old consumer hangs at any offset, has prefetched to any later one, and never drops a message.
+ * The old consumer hangs at any message, has prefetched to any later one, and never drops a message.
  * The new one begins at the group's offset after the reset. Either may lose its connection, and
  * with it the broker's note. A commit may be under way for any time, also across the reset.
  * -DFAULT=NAME plants a fault. */
@@ -55,7 +55,7 @@ inline commit(c) {
     followed[c] = was_reset && (followed[c] ||
         (held -> finished[c] == offset : !UNDOES(finished[c])) ||
         (FAULT != PULLED_RANGE_IS_NO_EVIDENCE && finished[c] > first[c] &&
-         finished[c] <= pulled[c] && finished[c] != carried[c]));
+         finished[c] <= pulled[c] && (finished[c] != carried[c] || finished[c] == END)));
     under_way[c] = finished[c];
     follows[c] = followed[c]
 }
@@ -88,7 +88,7 @@ end:
 
 init {
     atomic {
-        select(offset : 0 .. END);
+        select(offset : 0 .. END - 1);
         next[OLD] = offset;
         finished[OLD] = offset;
         run consumer(OLD)

@@ -116,25 +116,19 @@ static bool tell_member(struct broker *broker, const struct reset_call *call,
     return sent;
 }
 
-/* Members of a broadcasting group keep their own offsets, so each must be told. So is a C++ push
- * consumer, which drops its prefetched messages in no other way. */
-static enum status tell_members(struct broker *broker, const struct reset_call *call)
+/* Members of a broadcasting group keep their own offsets, so each must be told. */
+static enum status tell_broadcasters(struct broker *broker, const struct reset_call *call)
 {
     const struct client_group *group =
         channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&call->group));
-    if (group == NULL) {
+    if (group == NULL || group->message_model != MODEL_BROADCASTING) {
         return STATUS_OK;
     }
     size_t count;
     bool all = true;
     struct membership **members = client_group_clients(group, &count);
     for (size_t i = 0; i < count; i++) {
-        struct channel *channel = members[i]->channel;
-        if (group->message_model == MODEL_BROADCASTING) {
-            all &= tell_member(broker, call, channel);
-        } else if (group->consume_type == CONSUME_PASSIVELY && channel->language == LANGUAGE_CPP) {
-            (void)tell_member(broker, call, channel); // The reset holds without it.
-        }
+        all &= tell_member(broker, call, members[i]->channel);
     }
     free(members);
     return all ? STATUS_OK : STATUS_OVERLOADED;
@@ -143,7 +137,7 @@ static enum status tell_members(struct broker *broker, const struct reset_call *
 static void on_all_reset(struct broker *broker, struct several *several, enum status status)
 {
     struct reset_call *call = CONTAINER_OF(several, struct reset_call, several);
-    status = status == STATUS_OK          ? tell_members(broker, call)
+    status = status == STATUS_OK          ? tell_broadcasters(broker, call)
              : status == STATUS_REHEARSED ? STATUS_OK
                                           : status;
     if (status != STATUS_OK) {

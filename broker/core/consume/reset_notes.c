@@ -113,7 +113,10 @@ uint64_t reset_note_commit(struct broker *broker, const struct request *request,
     struct since_reset *since = note_of(broker, channel->id, commit, reset);
     int64_t offset = commit->offset;
     bool agrees = state->held ? offset == state->offset : !offset_undoes(reset, offset);
-    bool was_pulled = offset > since->first && offset <= since->end && offset != since->carried;
+    // A hung consumer holds the message at its offset, so that is never the queue's end.
+    bool hangs = offset == since->carried && offset < state->end;
+    bool seeks = offset == since->first && !pushes(broker, commit->group);
+    bool was_pulled = (offset > since->first || seeks) && offset <= since->end && !hangs;
     bool is_new = !may_have_run_before(channel, reset) && !pushes(broker, commit->group) &&
                   request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET;
     since->followed = since->followed || agrees || was_pulled;

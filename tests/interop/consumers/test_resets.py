@@ -81,9 +81,11 @@ def test_a_healthy_cpp_consumer_finishes_a_short_replay(cluster):
     with cpp_consumer(cluster) as client:
         client("start")
         wait_for("the end", lambda: offset(cluster) == 3, 60)
-        reset(cluster, 2)
+        cluster.cli("offset", "reset", "-g", "G", "-T", "T", "--earliest")
         wait_for("the end again", lambda: offset(cluster) == 3, 60)
-        assert finished(client) == [0, 1, 2, 2]
+        send(cluster, 1)
+        wait_for("a new message", lambda: offset(cluster) == 4, 60)
+        assert finished(client) == [0, 0, 1, 1, 2, 2, 3]
 
 
 @pytest.mark.ci

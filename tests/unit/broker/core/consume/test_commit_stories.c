@@ -190,16 +190,29 @@ STORY(a_hung_consumer_does_not_skip_a_replay)
     assert_int_equal(stored(), 400);
 }
 
-STORY(a_cpp_push_consumer_is_told_to_drop_its_messages)
+/* The C++ client commits the highest offset that it has ever finished. */
+STORY(a_healthy_consumer_ends_a_replay_with_its_former_offset)
 {
-    struct harness_pipe *hung = hung_at(1);
-    reset(300);
-    harness_exchange(harness);
-    struct command told;
-    do {
-        assert_true(harness_receive(hung, &told));
-    } while (told.code != REQUEST_RESET_CONSUMER_CLIENT_OFFSET);
-    assert_true(slice_contains(told.body, "\"offset\":300"));
+    struct harness_pipe *pipe = consumer(PUSH);
+    tell(pipe, MESSAGES);
+    reset(0);
+    fetch(pipe, 0, 200, MESSAGES);
+    assert_int_equal(stored(), 0);
+    fetch(pipe, 200, MESSAGES, MESSAGES);
+    tell(pipe, MESSAGES);
+    assert_int_equal(stored(), MESSAGES);
+}
+
+STORY(a_pull_consumer_commits_its_replay_over_another_connection)
+{
+    struct harness_pipe *pipe = consumer(PULL);
+    tell(pipe, MESSAGES);
+    reset(20);
+    fetch(pipe, 20, MESSAGES, NONE);
+    pipe = consumer(PULL);
+    assert_int_equal(pull(pipe, MESSAGES, NONE), MESSAGES);
+    tell(pipe, MESSAGES);
+    assert_int_equal(stored(), MESSAGES);
 }
 
 STORY(a_corrected_reset_holds_too)
@@ -383,7 +396,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         EVERYWHERE(a_hung_consumer_does_not_bring_skipped_messages_back),
         EVERYWHERE(a_hung_consumer_does_not_skip_a_replay),
-        IN_A_QUEUE(a_cpp_push_consumer_is_told_to_drop_its_messages),
+        EVERYWHERE(a_healthy_consumer_ends_a_replay_with_its_former_offset),
+        EVERYWHERE(a_pull_consumer_commits_its_replay_over_another_connection),
         EVERYWHERE(a_corrected_reset_holds_too),
         EVERYWHERE(a_replay_that_was_extended_holds_to_its_end),
         EVERYWHERE(a_former_owner_is_ignored_after_its_successor_has_followed),
