@@ -71,7 +71,7 @@ def test_a_reset_holds_against_a_hung_cpp_consumer(cluster, hangs_at, target):
         assert offset(cluster) == target
     with cpp_consumer(cluster) as client:
         client("start")
-        wait_for("both ends", lambda: (offset(cluster), offset(cluster, 1)) == (MESSAGES + 1, 1), 90)
+        wait_for("the ends", lambda: (offset(cluster), offset(cluster, 1)) == (MESSAGES + 1, 1), 90)
         assert finished(client) == [0, *range(target, MESSAGES + 1)]
 
 
