@@ -5,6 +5,7 @@ import unittest
 
 from tests.integration.cluster import Cluster, wait_for
 from tests.integration.remoting import pull, send_fields
+from tests.testkit.sizes import total_size
 
 MIB = 1024 * 1024
 SEGMENT = 64 * MIB
@@ -21,7 +22,7 @@ class Retention(unittest.TestCase):
     def log_size(self, cluster, node):
         """Bytes on disk: two segments that stay, the reserve, and some in hand."""
         place = os.path.join(cluster.directory, f"node-{node}", "broker-a", "log")
-        return sum(os.path.getsize(os.path.join(place, name)) for name in os.listdir(place))
+        return total_size(os.path.join(place, name) for name in os.listdir(place))
 
     def first_offsets(self, cluster):
         """Of queue 0 on each replica; None for one that does not serve (yet)."""

@@ -8,14 +8,14 @@ import pytest
 
 from tests.integration.remoting import read_queue, send_fields
 from tests.testkit.cluster import Cluster, wait_for
-from tests.testkit.sizes import MIB
+from tests.testkit.sizes import MIB, total_size
 
 GROUP = "broker-a"
 
 
 class FullOfHistory(unittest.TestCase):
     def blob_size(self):
-        return sum(map(os.path.getsize, glob.glob(self.cluster.data(1, GROUP, "store", "*.blob"))))
+        return total_size(glob.glob(self.cluster.data(1, GROUP, "store", "*.blob")))
 
     def fill(self, neighbour=False):
         cluster = self.cluster = self.enterContext(Cluster(
@@ -36,9 +36,14 @@ class FullOfHistory(unittest.TestCase):
         wait_for("history on the disk", lambda: self.blob_size() >= 120 * MIB, 120)
         wait_for("the last trim", lambda: cluster.field(1, "logEndPosition")
                  - cluster.field(1, "logFirstPosition") <= 128 * MIB)
-        used = sum(map(os.path.getsize, glob.glob(cluster.data(1, "**"), recursive=True)))
-        cluster.disks[1].foreign = (4096 - 100) * MIB - used
-        wait_for("a full disk", lambda: cluster.field(1, "diskFull"))
+
+        def fill_up():
+            # Trimmed segments may still be leaving the disk, so one measurement is not enough.
+            used = total_size(glob.glob(cluster.data(1, "**"), recursive=True))
+            cluster.disks[1].foreign = (4096 - 100) * MIB - used
+            return cluster.field(1, "diskFull")
+
+        wait_for("a full disk", fill_up)
 
     def expect_space(self):
         wait_for("the blob files to go", lambda: self.blob_size() < 10 * MIB, 60)

@@ -42,7 +42,7 @@ from tests.testkit.mirrors.mirroring import (
 )
 from tests.testkit.mirrors.mirroring import send as send_keyed
 from tests.testkit.mirrors.sites import A, B, C, TwoSites, delivered, site, wipe
-from tests.testkit.sizes import MIB
+from tests.testkit.sizes import MIB, total_size
 
 LMQ = "%LMQ%door"
 STANDBY_HASH, AT_INDEX, AT_HASH = 7, 2, 18
@@ -258,8 +258,7 @@ class AgedSource(Following):
         self.wait_trimmed(9)
         self.wait_level(A)
         segments = Path(second.directory, "node-1", A, "standby", "log")
-        wait_for("the copy's trim", lambda: sum(
-            file.stat().st_size for file in segments.iterdir()) < 7 * 64 * MIB)
+        wait_for("the copy's trim", lambda: total_size(segments.iterdir()) < 7 * 64 * MIB)
         second.join_node()
         second.cli_when_well("node", "decommission", "1", "--yes")
         second.kill(1)
