@@ -192,6 +192,7 @@ struct broker {
     struct read_state *reads;
     struct quotas *quotas;
     struct history_service *history;
+    struct backlogs *backlogs;
     struct metadata_state *metadata;
     struct txn_state *txn;
     struct cluster_state *cluster;

@@ -1,5 +1,6 @@
 #include "broker/core/services.h"
 
+#include "broker/core/backlogs/backlogs.h"
 #include "broker/core/broker.h"
 #include "broker/core/channel/consumer_nudges.h"
 #include "broker/core/consume/consume_service.h"
@@ -32,14 +33,23 @@ static const struct service handover = {NULL, NULL, NULL, handover_tick, NULL,
 
 /* The cluster and quota services come first. They release requests that have waited, which the
  * other services can then finish in the same loop iteration. */
-const struct service *const services[] = {&cluster_service, &quotas,
-                                          &read_service,    &txn_service,
-                                          &produce_service, &positions_service,
-                                          &consume_service, &lite_service,
-                                          &mirror_service,  &history_service,
-                                          &manage_service,  &metadata_service,
-                                          &nudges,          &handover,
-                                          &observe_service, NULL};
+const struct service *const services[] = {&cluster_service,
+                                          &quotas,
+                                          &read_service,
+                                          &txn_service,
+                                          &produce_service,
+                                          &positions_service,
+                                          &consume_service,
+                                          &lite_service,
+                                          &mirror_service,
+                                          &history_service,
+                                          &manage_service,
+                                          &metadata_service,
+                                          &nudges,
+                                          &handover,
+                                          &observe_service,
+                                          &backlogs_service,
+                                          NULL};
 
 void services_free(struct broker *broker)
 {
@@ -47,6 +57,8 @@ void services_free(struct broker *broker)
     broker->quotas = NULL;
     free(broker->reads);
     broker->reads = NULL;
+    free(broker->backlogs);
+    broker->backlogs = NULL;
     free(broker->txn);
     broker->txn = NULL;
     free(broker->cluster);

@@ -200,6 +200,7 @@ struct producer_group {
     uint64_t pending_count;
     uint64_t expired_count;
     uint64_t halted_count; /* Of the expired ones: commits whose claim waits for an operator. */
+    uint64_t denied_count; /* Of the expired ones: those whose checker has said "rollback". */
     /* private from here */
     struct map schedules;       /* One for each topic. */
     uint64_t transaction_count; /* Open and remembered; at 0 the group is forgotten. */
@@ -273,7 +274,7 @@ struct operation_result {
         uint64_t locked;        /* LOCK: bit i for place i that was taken, or released. */
         uint64_t pack_id;       /* PACK_BEGIN */
         bool gone;              /* LITE_SWEEP: the queue is deleted. */
-        uint64_t discarded;     /* DISCARD: messages. */
+        uint64_t discarded;     /* DISCARD, EVICT: messages. LOSS_DISMISS: records. */
         uint64_t pop_ms;        /* POP, INVISIBLE: names the delivery from now on. */
     };
 };

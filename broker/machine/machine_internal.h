@@ -5,6 +5,7 @@
 #ifndef BROKER_MACHINE_MACHINE_INTERNAL_H
 #define BROKER_MACHINE_MACHINE_INTERNAL_H
 
+#include "broker/machine/consumers/loss_table.h"
 #include "broker/machine/consumers/pop_table.h"
 #include "broker/machine/delays/delay_table.h"
 #include "broker/machine/hooks.h"
@@ -179,6 +180,7 @@ struct machine {
     struct list groups_dirty;
 
     struct map offsets;
+    struct map offsets_by_topic; /* topic_lists.h */
     struct list offsets_dirty;
     struct list offsets_soft; /* See soft_offsets.h: the rows that are yet to be logged. */
     uint64_t soft_era;
@@ -254,6 +256,7 @@ struct machine {
     struct map relocated_bodies; /* and by that of the copy. */
     uint64_t relocated_size;
     struct early_deletion early_deletion;
+    struct loss_table losses;
     struct clock_steps clock_steps;
 
     struct paged *paged;

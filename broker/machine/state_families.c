@@ -37,6 +37,7 @@ static enum status head_load(struct machine *machine, struct slice key, struct s
     LOADED(RELOCATION, LOG, "a relocated message", relocation_load)                                \
     LOADED(CLOCK_STEPS, LOG, "steps of the clock", clock_steps_load)                               \
     LOADED(EARLY_DELETION, LOG, "a count of early deletions", early_deletion_load)                 \
+    LOADED(LOSS, LOG, "a record of lost work", loss_load)                                          \
     LOADED(USER, USERS, "a user", user_load)                                                       \
     LOADED(TOPIC, QUEUES, "a topic", topic_load)                                                   \
     LOADED(QUEUE, QUEUES, "a queue", queue_load)                                                   \

@@ -96,6 +96,7 @@ static void queues_and_topics_close(struct machine *machine)
 
 static void log_checkpoint(struct machine *machine, struct kv_batch *batch)
 {
+    losses_checkpoint(machine, batch);
     segment_tallies_checkpoint(machine, batch);
     segments_checkpoint(machine, batch);
 }
@@ -103,11 +104,12 @@ static void log_checkpoint(struct machine *machine, struct kv_batch *batch)
 static uint64_t log_hash(const struct machine *machine)
 {
     return segment_tallies_hash(machine) + clock_steps_hash(machine) + relocations_hash(machine) +
-           early_deletion_hash(machine);
+           early_deletion_hash(machine) + losses_hash(machine);
 }
 
 static void log_close(struct machine *machine)
 {
+    losses_close(machine);
     relocations_close(machine);
     segments_close(machine);
 }

@@ -230,6 +230,14 @@
         "retentionPaused", CONFIG_BOOLEAN, "false", 0, 0,                                          \
         "Delete no message by age or by logSizeMax. A restore of the cluster sets it. "            \
         "cleanFileForciblyEnable and purges still delete.")                                        \
+    LIVE(SPARE_MS, SPARING, RELOADS, uint64_t, spare_ms,                                           \
+        "unfinishedReservedTimeMs", CONFIG_KEPT_MS, "0", 0, 100LL * 365 * 24 * HOUR_MS,            \
+        "Age up to which retention spares unconsumed messages, dead letters and transactions "     \
+        "that wait for an operator. 0: it spares nothing. New clusters begin with 30 days.")       \
+    LIVE(SPARE_RATIO, SPARING, RELOADS, uint32_t, spare_ratio,                                     \
+        "unfinishedDiskRatio", CONFIG_PERCENT, "10", 1, 50,                                        \
+        "Share of the disk for what retention spares, in percent. A node's broker groups get "     \
+        "equal parts of it.")                                                                      \
     LIVE(LOCAL_RESERVED_MS, LIVE_SETTINGS, RELOADS, uint64_t, local_retention_ms,                  \
         "localReservedTimeMs", CONFIG_MS, "0", 0, 100LL * 365 * 24 * HOUR_MS,                      \
         "Age from which messages are kept only in the archive. It needs archiveUrl. 0: no limit.") \

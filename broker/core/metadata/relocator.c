@@ -1,8 +1,10 @@
 #include "broker/core/metadata/relocator.h"
 
+#include "broker/core/backlogs/backlogs.h"
 #include "broker/core/read/reader.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/segments/relocation.h"
+#include "broker/machine/transactions/transaction_states.h"
 #include "common/base/min_max.h"
 
 #include <stdlib.h>
@@ -39,6 +41,22 @@ bool relocator_plan(struct broker *broker, struct relocator *relocator, struct c
     }
     relocator->plan = (struct cut_plan){plan.end, at, u64_min(plan.pins_end, at)};
     return at > first || plan.holds_end <= first;
+}
+
+static bool is_kept(const void *context, const struct transaction *half)
+{
+    const struct broker *broker = context;
+    const struct relocator *relocator = &broker->retention.relocator;
+    uint64_t since_ms = transaction_idle_since_ms(half);
+    uint64_t age_ms = relocator->clock_is_trusted ? timekeeper_age_ms(broker, since_ms) : 0;
+    return since_ms >= relocator->expired_since_ms ||
+           age_ms < backlogs_transaction_spare_ms(broker, half);
+}
+
+bool relocator_has_expired(const struct broker *broker)
+{
+    return machine_expired_messages(broker->machine, broker->retention.relocator.expired_end,
+                                    is_kept, broker, 1, &(struct index_entry){0}) > 0;
 }
 
 static void stop(struct relocator *relocator)
@@ -138,8 +156,8 @@ static bool attempt_move(struct broker *broker, void *context)
         return false;
     }
     if (count == 0) {
-        count = machine_expired_messages(broker->machine, relocator->expired_end,
-                                         relocator->expired_since_ms, READ_MESSAGES_MAX, held);
+        count = machine_expired_messages(broker->machine, relocator->expired_end, is_kept, broker,
+                                         READ_MESSAGES_MAX, held);
     }
     relocator->under_way--;
     bool read = machine_index_status(broker->machine) == STATUS_OK;

@@ -13,17 +13,20 @@ struct relocator {
     struct cut_plan plan;
     /* Expired half messages are relocated too, if their bodies lie below this position. */
     uint64_t expired_end;
-    /* An expired half message is relocated only if it was stored or checked since this time. */
+    /* Such a message is relocated if it was stored or checked since this time, or is spared. */
     uint64_t expired_since_ms;
-    bool moved;         /* A batch of relocations was started for this plan. */
-    bool completed;     /* The plan is complete, which the next relocator_tick() reports. */
-    uint32_t under_way; /* The number of reads and operations that have not finished. */
+    bool clock_is_trusted; /* Otherwise no spared message counts as too old. */
+    bool moved;            /* A batch of relocations was started for this plan. */
+    bool completed;        /* The plan is complete, which the next relocator_tick() reports. */
+    uint32_t under_way;    /* The number of reads and operations that have not finished. */
 };
 
 /* Schedules the relocations that the plan needs, as far as the copies fit into `available` bytes of
  * disk space. Returns false if not even the oldest segment's copies fit. */
 bool relocator_plan(struct broker *broker, struct relocator *relocator, struct cut_plan plan,
                     uint64_t available);
+/* Whether an expired half message below `expired_end` is yet to be relocated. */
+bool relocator_has_expired(const struct broker *broker);
 /* Starts the next batch. An error stops relocation until the next plan. Returns true once, when the
  * plan has been completed. */
 bool relocator_tick(struct broker *broker, struct relocator *relocator);

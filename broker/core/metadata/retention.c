@@ -1,5 +1,6 @@
 #include "broker/core/metadata/retention.h"
 
+#include "broker/core/backlogs/backlogs.h"
 #include "broker/core/broker.h"
 #include "broker/core/hooks.h"
 #include "broker/features/tiering/tiering.h"
@@ -19,6 +20,8 @@ enum {
     SEGMENTS_MAX = 64,
     /* Packing what is left pays if so many times as much has been discarded. */
     SPARSE_FACTOR = 3,
+    /* How long a disk that rejects sends waits for one pack of unfinished messages. */
+    SPARING_WAIT_MS = 10000,
 };
 
 static struct operation_cut wanted_cut(struct retention *retention);
@@ -40,7 +43,7 @@ void retention_tick(struct retention *retention)
     retention->blocked = retention->blocked && broker_leads(broker);
     retention->space_needed = broker_leads(broker) ? retention->space_needed : 0;
     if (retention->proposed || retention->looking || !broker_leads(broker) ||
-        (!history_take_progress(broker->history) && !relocated &&
+        (!history_take_progress(broker->history) && !relocated && !backlogs_take_news(broker) &&
          now - retention->looked_ms < RETENTION_PERIOD_MS)) {
         return;
     }
@@ -274,17 +277,80 @@ static bool cannot_pack(const struct broker *broker, const struct storage_view *
     return broker->disk_full && !broker->keeps_space && storage->disk_available < needed;
 }
 
-/* A trim that keeps other messages must not roll back expired half messages before their time.
- * Returns whether some have to be relocated first. */
-static bool awaits_expired(struct retention *retention, uint64_t end)
+/* Expired half messages are relocated if they are spared, or if the trim `keeps` other messages and
+ * their time is not over. Returns whether a trim up to segment `end` has to wait for that. */
+static bool awaits_expired(struct retention *retention, uint64_t end, bool keeps)
 {
     const struct broker *broker = retention->broker;
     struct relocator *relocator = &retention->relocator;
-    struct index_entry entry;
-    relocator->expired_end = end * SEGMENT_SIZE;
-    relocator->expired_since_ms = history_cutoff_ms(broker, kept_by_age_ms(broker));
-    return machine_expired_messages(broker->machine, relocator->expired_end,
-                                    relocator->expired_since_ms, 1, &entry) > 0;
+    uint64_t spare_ms = live_spare_ms(&broker->live);
+    relocator->expired_end = keeps || spare_ms != 0 ? end * SEGMENT_SIZE : 0;
+    relocator->expired_since_ms =
+        keeps ? history_cutoff_ms(broker, kept_by_age_ms(broker)) : UINT64_MAX;
+    relocator->clock_is_trusted = history_cutoff_ms(broker, spare_ms) != 0;
+    bool awaits = relocator_has_expired(broker);
+    // A log that is mostly spared half messages would be copied over and over, so it stays.
+    uint64_t log_size = machine_segment_newest(broker->machine) * SEGMENT_SIZE -
+                        machine_cut_done(broker->machine).log_first;
+    if (2 * backlogs_transactions_size(broker) > log_size) {
+        relocator->expired_end = 0;
+    }
+    return awaits;
+}
+
+static struct backlog_limits limits_of(const struct retention *retention,
+                                       const struct storage_view *storage, uint64_t due)
+{
+    const struct broker *broker = retention->broker;
+    const struct live_settings *live = &broker->live;
+    bool archives = history_archives(broker);
+    uint64_t available = storage->disk_available;
+    const struct spare_disk disk = {
+        storage->disk_total, available - lower(available, broker->settings->disk_reserve_size),
+        higher(1, broker->hosted_count), retention->forced && !archives};
+    struct backlog_limits limits = {due * SEGMENT_SIZE, spare_budget(&disk, live_spare_ratio(live)),
+                                    UINT64_MAX, UINT64_MAX, archives};
+    uint64_t allowed = disk.total / 100 * live_disk_ratio_forced(live);
+    uint64_t least = (uint64_t)RETENTION_SEGMENTS_MIN * SEGMENT_SIZE;
+    if (!archives && live_log_size_max(live) != 0 && !live_retention_paused(live)) {
+        // The newest segment counts as soon as it is begun.
+        limits.size_max = higher(least, live_log_size_max(live)) - SEGMENT_SIZE;
+    }
+    if (!archives && allowed != 0) {
+        uint64_t growth = (allowed - lower(allowed, disk.total - available)) / disk.groups;
+        limits.disk_max = higher(SEGMENT_SIZE, storage->log_end - storage->log_first + growth);
+    }
+    return limits;
+}
+
+/* Has the unfinished messages packed that a trim up to segment `due` would delete. Returns the
+ * segment up to which none is left. */
+static uint64_t spared_until(struct retention *retention, const struct storage_view *storage,
+                             uint64_t due, enum loss_rule rule)
+{
+    struct broker *broker = retention->broker;
+    const struct backlog_limits limits = limits_of(retention, storage, due);
+    uint64_t known = lower(backlogs_renew(broker, &limits), limits.due);
+    if (backlogs_spare_ms(broker, NULL) == 0) {
+        return due;
+    }
+    return lower(known, history_survey_spared(broker, known, rule)) / SEGMENT_SIZE;
+}
+
+/* Whether a trim for a disk that cannot take large packs may leave unfinished work behind. The
+ * budget is tiny by then, so its copies get a chance first. */
+static bool gives_up_sparing(struct retention *retention, bool held_up)
+{
+    uint64_t now = clock_monotonic_ms(retention->broker->ports->clock);
+    if (!held_up || retention->sparing_since_ms == 0) {
+        retention->sparing_since_ms = held_up ? now : 0;
+    }
+    return held_up && now - retention->sparing_since_ms >= SPARING_WAIT_MS;
+}
+
+static enum loss_rule rule_of(uint64_t end, uint64_t by_age, uint64_t by_size)
+{
+    return end <= by_age ? LOSS_BY_AGE : end <= by_size ? LOSS_BY_SIZE : LOSS_BY_DISK;
 }
 
 /* The longest retention by age that deletes every message that keeps the oldest segment; 0: none
@@ -358,16 +424,20 @@ static struct operation_cut wanted_cut(struct retention *retention)
     struct cut_plan space = cut_planner_plan(machine, CUT_BY_SPACE, kept + forced, last);
     struct cut_plan plan = {.end = higher(age.end, higher(size.end, space.end))};
     uint64_t safe = safe_until(retention, plan.end, sparse);
+    uint64_t spared =
+        spared_until(retention, &storage, plan.end, rule_of(plan.end, age.end, size.end));
     if (machine_index_status(machine) != STATUS_OK) {
         return (struct operation_cut){0};
     }
     bool keeps = history_archives(broker) || sparse > first;
-    uint64_t limit = awaits_expired(retention, keeps ? plan.end : 0) ? 0 : safe;
+    bool awaits = awaits_expired(retention, plan.end, keeps);
+    spared = awaits && backlogs_spare_ms(broker, NULL) != 0 ? 0 : spared;
+    uint64_t limit = awaits ? 0 : lower(safe, spared);
     // Beyond this, messages are lost, so a trim goes further only if that frees a segment.
     uint64_t harmless = lower(age.end, limit);
-    if (!copies && cannot_pack(broker, &storage)) {
-        limit = higher(limit, space.end);
-    }
+    uint64_t urgent = !copies && cannot_pack(broker, &storage) ? space.end : 0;
+    limit = higher(limit,
+                   gives_up_sparing(retention, spared < urgent) ? urgent : lower(urgent, spared));
     // Copies take space from a full disk, so they are made only for segments that can then go.
     uint64_t ready = higher(safe, limit);
     plan.holds_end = higher(age.holds_end, higher(size.holds_end, lower(space.holds_end, ready)));
@@ -375,6 +445,10 @@ static struct operation_cut wanted_cut(struct retention *retention)
     uint64_t available = storage.disk_total == 0 ? UINT64_MAX : storage.disk_available;
     bool fits = relocator_plan(broker, &retention->relocator, plan, available);
     uint64_t at = higher(harmless, cut_planner_useful_end(machine, lower(plan.end, limit)));
+    if (backlogs_spare_ms(broker, NULL) != 0) {
+        // A half message that holds this trim back could expire before the CUT is applied.
+        at = lower(at, machine_cut_reach(machine, at * SEGMENT_SIZE).position / SEGMENT_SIZE);
+    }
     if (forced != 0 || !retention->forced) {
         note_blocked(retention, forced != 0 && kept < last && (space.end == 0 || !fits));
     }
@@ -385,7 +459,9 @@ static struct operation_cut wanted_cut(struct retention *retention)
     retention->freeing_age_ms = retention->blocked ? freeing_age_ms(broker, kept, last) : 0;
     uint64_t due = history_archives(broker) ? safe : lower(safe, higher(aged, beyond));
     bool counted = at > due && machine_feature_level(machine) >= FEATURE_LEVEL_2;
-    return (struct operation_cut){at * SEGMENT_SIZE, counted ? at - due : 0};
+    bool named = machine_has(machine, CAPABILITY_SPARING);
+    return (struct operation_cut){at * SEGMENT_SIZE, counted ? at - due : 0,
+                                  named ? rule_of(at, age.end, size.end) : NO_LOSS};
 }
 
 static void propose(struct retention *retention, const struct operation_cut *cut)
@@ -394,6 +470,9 @@ static void propose(struct retention *retention, const struct operation_cut *cut
     struct buf *entry;
     ASSERT(broker_leads(broker) && !retention->proposed);
     ASSERT(cut->position % SEGMENT_SIZE == 0);
+    progress_log_some(
+        broker); // Otherwise the CUT records messages as lost that were just consumed.
+    retention->sparing_since_ms = 0;
     if (proposer_begin(&broker->proposer, 64, &entry) != STATUS_OK) {
         return; // The next look repeats it.
     }

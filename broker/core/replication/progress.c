@@ -65,6 +65,11 @@ void progress_log_all(struct broker *broker)
     propose_oldest(broker, SIZE_MAX);
 }
 
+void progress_log_some(struct broker *broker)
+{
+    propose_oldest(broker, QUEUES_PER_TICK_MAX);
+}
+
 void progress_harden(struct broker *broker)
 {
     if (broker_leads(broker) && broker->ports->quorum_fresh(broker->ports->context)) {
@@ -84,7 +89,7 @@ void progress_on_leaving(struct broker *broker, struct channel *channel, struct 
         return;
     }
     if (members->subscriptions.count == 0) { // It chooses its queues itself.
-        propose_oldest(broker, QUEUES_PER_TICK_MAX);
+        progress_log_some(broker);
     }
     MAP_FOREACH(node, &members->subscriptions)
     {
@@ -97,7 +102,7 @@ void progress_tick(struct broker *broker, uint64_t now_ms)
     struct progress *progress = &broker->progress;
     uint64_t period_ms = progress->exposed ? PROGRESS_EXPOSED_PERIOD_MS : PROGRESS_PERIOD_MS;
     if (now_ms - progress->clean_ms >= period_ms && broker_leads(broker)) {
-        propose_oldest(broker, QUEUES_PER_TICK_MAX);
+        progress_log_some(broker);
     }
     if (!soft_offsets_oldest(broker->machine, &(struct slice){0}, &(struct slice){0})) {
         progress->clean_ms = now_ms;

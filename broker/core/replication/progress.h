@@ -27,6 +27,8 @@ void progress_log_row(struct broker *broker, struct slice group, struct slice to
 
 /* Proposes all soft offsets. Only a leader has any. */
 void progress_log_all(struct broker *broker);
+/* The same for the oldest ones, as many as one turn can afford. */
+void progress_log_some(struct broker *broker);
 
 /* Proposes all soft offsets, and keeps no new ones for a period. Call before a planned end of this
  * leader's service. */

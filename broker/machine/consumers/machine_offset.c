@@ -5,6 +5,7 @@
 #include "broker/machine/consumers/offset_row.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/consumers/soft_offsets.h"
+#include "broker/machine/items/topic_lists.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/state/feature.h"
 #include "broker/machine/state/item_store.h"
@@ -221,6 +222,7 @@ static struct offset_row *row_new(struct machine *machine, const struct key *key
     bool whole = key_offsets_parse(bytes, &row->group, &row->topic);
     ASSERT(whole);
     map_put(&machine->offsets, &row->node, bytes);
+    topic_lists_add(&machine->offsets_by_topic, row->topic, &row->same_topic);
     return row;
 }
 
@@ -295,6 +297,7 @@ static void row_delete(struct machine *machine, struct offset_row *row)
     }
     machine->offset_count -= row->count;
     map_remove(&machine->offsets, &row->node);
+    topic_lists_remove(&machine->offsets_by_topic, &row->same_topic);
     row_free(row);
 }
 
@@ -361,6 +364,7 @@ void offsets_close(struct machine *machine)
         row_free(CONTAINER_OF(node, struct offset_row, node));
     }
     map_close(&machine->offsets);
+    topic_lists_close(&machine->offsets_by_topic);
 }
 
 bool machine_offset_find(const struct machine *machine, struct slice group, struct slice topic,

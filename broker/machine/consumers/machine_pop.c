@@ -220,9 +220,12 @@ void apply_ack(struct machine *machine, const struct operation *operation,
             popped_remove(machine, popped);
             result->status = STATUS_OK;
         } else if (popped != NULL && (is_cut(popped) || is_released_in_history(popped, delivery))) {
+            losses_note(machine, &(struct work_owner){WORK_MESSAGES, ack->group, ack->topic},
+                        topic_last_eviction(popped->place->owner), popped->paged.is);
             popped_remove(machine, popped);
         }
     }
+    losses_record_noted(machine);
 }
 
 void apply_invisible(struct machine *machine, const struct operation *operation,

@@ -1,5 +1,4 @@
-/* A consumer group's offsets in one topic. Private to machine_offset.c and soft_offsets.c; loop
- * thread only. */
+/* A consumer group's offsets in one topic. Private to this folder; loop thread only. */
 #ifndef BROKER_MACHINE_CONSUMERS_OFFSET_ROW_H
 #define BROKER_MACHINE_CONSUMERS_OFFSET_ROW_H
 
@@ -11,6 +10,7 @@ enum { OFFSET_NONE = -1 };
 struct offset_row {
     struct map_node node; /* By key: group, 0, topic (as key_offsets). */
     struct list dirty;
+    struct list same_topic;
     uint32_t count;
     int64_t *offsets;      /* OFFSET_NONE: never committed; | OFFSET_HELD. */
     struct buf resets;     /* Encoded, for each queue up to the last that was reset. */

@@ -88,6 +88,7 @@ struct item {
     uint64_t mark;
     /* private from here */
     struct list dirty;
+    struct list same_topic;
     uint8_t bytes[];
 };
 

@@ -15,24 +15,39 @@
  *                u32 queue and u64 end offset.
  *   PACK_FORGET  Forgets the pack `id` if it has no runs. Its object may be deleted afterwards.
  *
+ * From feature level 7 on, two more record what unfinished work they delete (operation_loss.h):
+ *
+ *   SPARE        As PACK. A queue without history begins anew at its first run, because the
+ *                messages before that are about to be trimmed.
+ *   EVICT        As DISCARD, which retention then no longer uses. Each item goes on with the
+ *                u8 rule and the two u64 times of a struct eviction. A queue may have several.
+ *
  * Results: STATUS_STALE, STATUS_MALFORMED, STATUS_LIMIT, STATUS_TOPIC_UNKNOWN. */
 #ifndef BROKER_MACHINE_OPERATIONS_OPERATION_HISTORY_H
 #define BROKER_MACHINE_OPERATIONS_OPERATION_HISTORY_H
 
 #include "common/base/slice.h"
 
-enum { HISTORY_PREFIX_SIZE = 24, DISCARD_ITEM_SIZE = 12, SWEEP_ITEM_SIZE = 20 };
+enum {
+    HISTORY_PREFIX_SIZE = 24,
+    DISCARD_ITEM_SIZE = 12,
+    EVICT_ITEM_SIZE = 29,
+    SWEEP_ITEM_SIZE = 20
+};
 
 struct operation_history {
     uint64_t id;
     union {                     /* Operation types that are not named here leave this word 0. */
         uint64_t part_number;   /* PACK_PART: the number of the part, counted from 0. */
         uint64_t replaces_runs; /* PACK: 1 if its runs replace existing ones, else 0. */
+        uint64_t rule;          /* SPARE: the enum loss_rule of the trim that needs the pack. */
         /* DISCARD: must equal the topic's current changed_index, or be 0 for an operator's
          * purge. */
         uint64_t topic_changed_index;
     };
-    uint64_t horizon; /* DISCARD: all deleted messages lie below this position. */
+    /* DISCARD: all deleted messages lie below this position. SPARE: nothing below it is yet to be
+     * packed. */
+    uint64_t horizon;
     struct slice data;
 };
 

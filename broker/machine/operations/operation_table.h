@@ -12,6 +12,7 @@
 #include "broker/machine/operations/operation_fork.h"
 #include "broker/machine/operations/operation_history.h"
 #include "broker/machine/operations/operation_lite.h"
+#include "broker/machine/operations/operation_loss.h"
 #include "broker/machine/operations/operation_mirror.h"
 #include "broker/machine/operations/operation_review.h"
 #include "broker/machine/operations/operation_revoke.h"
@@ -264,6 +265,7 @@ struct operation_cut {
     /* From feature level 2 on: this many segments right below `position` are deleted early, only
      * because disks are full. */
     uint64_t early_segments;
+    enum loss_rule rule; /* From feature level 7 on: the rule that needs the whole trim. */
 };
 
 struct operation_clock {
@@ -546,7 +548,8 @@ struct operation_receipts {
         MAP, NO_FIELD)                                                                             \
     OWN(CUT, 13, cut, "Retention trims the oldest segments of the log.",                           \
         (BASICS, 1, 1, LEADER, PASSES, NONE, 0), apply_cut, segment_usage_foresee, any_body,       \
-        MAP, INT(cut.position), UNLESS_ZERO(cut.early_segments, UINT64_MAX))                       \
+        MAP, INT(cut.position), UNLESS_ZERO(cut.early_segments, UINT64_MAX),                       \
+        UNLESS_ZERO(cut.rule, LOSS_RULE_LAST))                                                     \
     OWN(LOCK, 14, lock, "Queue locks of orderly consumers.",                                       \
         (BASICS, 1, 1, EITHER, HELD, LOCK, 0), apply_lock, foresee_nothing, any_body,              \
         MAP, RANGE(lock.action, LOCK_TAKE, LOCK_EXTEND), TEXT(lock.group, GROUP_NAME_MAX),         \
@@ -802,7 +805,17 @@ struct operation_receipts {
         MAP, TEXT(commit.commit.group, GROUP_NAME_MAX),                                            \
         TEXT(commit.commit.topic, TOPIC_NAME_DERIVED_MAX), INT(commit.commit.queue_id),            \
         INT(commit.commit.offset), INT(commit.sets), INT(commit.at_once), INT(commit.deadline_ms), \
-        INT(commit.follows))
+        INT(commit.follows))                                                                       \
+    SHARED(SPARE, 93, history, "Records the open pack, which holds unfinished messages.",          \
+        (SPARING, 1, 1, LEADER, PASSES, NONE, 0), apply_pack, foresee_nothing, any_body,           \
+        PACKED, HISTORY_FIELDS(LE(history.rule, 8), LE(history.horizon, 8)))                       \
+    SHARED(EVICT, 94, history, "Retention deletes the front of a topic's queues.",                 \
+        (SPARING, 1, 1, LEADER, PASSES, NONE, 0), apply_discard, foresee_nothing, any_body,        \
+        PACKED, HISTORY_FIELDS(LE(history.topic_changed_index, 8), LE(history.horizon, 8)))        \
+    OWN(LOSS_DISMISS, 95, loss_dismiss, "An operator has dealt with lost work.",                   \
+        (SPARING, 1, 1, LEADER, PASSES, NONE, 0), apply_loss_dismiss, foresee_nothing, any_body,   \
+        MAP, TEXT(loss_dismiss.group, GROUP_NAME_MAX),                                             \
+        TEXT(loss_dismiss.topic, TOPIC_NAME_DERIVED_MAX), INT(loss_dismiss.seen_index))
 
 /* Lists of fields that several rows of OPERATION_TABLE share. */
 // NOLINTBEGIN(bugprone-macro-parentheses): these are paths of members.

@@ -4,6 +4,8 @@
 #include "broker/machine/paged/paged.h"
 #include "broker/machine/state/feature.h"
 
+#include <limits.h>
+
 static void gap_add(struct machine *machine, const struct queue *queue, int64_t end,
                     uint64_t number)
 {
@@ -42,7 +44,8 @@ static void raise_horizon(struct machine *machine, struct topic *topic, uint64_t
     }
 }
 
-uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, uint64_t segment)
+uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, uint64_t segment,
+                    enum loss_rule rule)
 {
     int64_t local = queue_local_first(queue);
     int64_t packed = queue_packed_end(queue);
@@ -53,6 +56,9 @@ uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, u
         return 0;
     }
     if (lost > 0) {
+        const struct segment_row *row = &segment_at(machine, segment * SEGMENT_SIZE)->row;
+        losses_note_range(machine, queue, packed, end,
+                          (struct eviction){rule, row->first_ms, row->last_ms});
         raise_horizon(machine, queue->topic, (segment + 1) * SEGMENT_SIZE);
     }
     if (packed == queue->offset_first) {
@@ -92,6 +98,7 @@ void segment_usage_cut(struct machine *machine, uint64_t number)
         struct topic *topic = topic_by_id(machine, le64_get(row.data + at));
         if (topic != NULL) {
             topic_history_change(machine, topic)->usage.log -= le64_get(row.data + at + 8);
+            topic_note_freed(machine, topic, le64_get(row.data + at + 8));
         }
     }
     struct key key = key_segment_usage(number);
@@ -125,21 +132,28 @@ enum status machine_segment_usage(const struct machine *machine, uint64_t number
     return status;
 }
 
-uint32_t machine_expired_messages(const struct machine *machine, uint64_t end, uint64_t since_ms,
-                                  uint32_t max, struct index_entry *out)
+uint32_t machine_expired_messages(const struct machine *machine, uint64_t end,
+                                  transaction_filter *wanted, const void *context, uint32_t max,
+                                  struct index_entry *out)
 {
-    const struct heap_node *lowest = heap_first(&machine->expired);
-    const struct transaction *half = NULL;
+    // The heap is ordered by body position, so only its top lies below `end`.
+    const struct heap *heap = &machine->expired;
+    size_t stack[sizeof(size_t) * CHAR_BIT] = {0};
     uint32_t count = 0;
-    while (lowest != NULL && lowest->due < end && count < max &&
-           (half = machine_transaction_next(machine, TRANSACTION_EXPIRED, half)) != NULL) {
-        uint64_t body = machine_body_position(machine, half->position);
-        if (body < end && (half->stored_ms >= since_ms || half->last_check_ms >= since_ms)) {
+    for (size_t depth = 1; depth > 0 && count < max;) {
+        size_t at = stack[--depth];
+        if (at >= heap->count || heap->nodes[at]->due >= end) {
+            continue;
+        }
+        const struct transaction *half = CONTAINER_OF(heap->nodes[at], struct transaction, due);
+        if (wanted(context, half)) {
             out[count++] = (struct index_entry){.position = half->position,
-                                                .body_position = body,
+                                                .body_position = half->due.due,
                                                 .size = half->size,
                                                 .crc = half->crc};
         }
+        stack[depth++] = (2 * at) + 2;
+        stack[depth++] = (2 * at) + 1;
     }
     return count;
 }

@@ -6,9 +6,10 @@
  * half waits for a person, but not for ever: it is rolled back when log_first passes it. */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/transactions/transaction_life.h"
+#include "broker/machine/transactions/transaction_states.h"
 
-static uint64_t queues_cut(struct machine *machine, uint64_t number);
-static uint64_t expired_drop(struct machine *machine, uint64_t log_first);
+static uint64_t queues_cut(struct machine *machine, uint64_t number, enum loss_rule rule);
+static uint64_t expired_drop(struct machine *machine, uint64_t log_first, enum loss_rule rule);
 
 struct machine_cut machine_cut_done(const struct machine *machine)
 {
@@ -107,6 +108,8 @@ void apply_cut(struct machine *machine, const struct operation *operation,
                struct operation_result *result)
 {
     const struct operation_cut *cut = &operation->cut;
+    // A CUT that was proposed just before feature level 7 names no rule.
+    enum loss_rule rule = cut->rule == NO_LOSS ? LOSS_BY_AGE : cut->rule;
     struct meta_row *meta = &machine->meta;
     struct machine_cut plan = machine_cut_plan(machine, cut->position);
     ASSERT(plan.position == meta->cut_position || plan.position <= cut->position);
@@ -114,7 +117,7 @@ void apply_cut(struct machine *machine, const struct operation *operation,
     ASSERT(plan.position <= machine->entry_position); // Never the segment that is being written.
     if (plan.position > meta->cut_position) {
         for (uint64_t at = meta->cut_position; at < plan.position; at += SEGMENT_SIZE) {
-            uint64_t messages = queues_cut(machine, at / SEGMENT_SIZE);
+            uint64_t messages = queues_cut(machine, at / SEGMENT_SIZE, rule);
             if ((cut->position - at) / SEGMENT_SIZE <= cut->early_segments) {
                 count_early(machine, messages);
             }
@@ -124,7 +127,8 @@ void apply_cut(struct machine *machine, const struct operation *operation,
         pins_cut(machine);
     }
     uint64_t log_first = meta->log_first;
-    segments_drop(machine, expired_drop(machine, plan.log_first));
+    segments_drop(machine, expired_drop(machine, plan.log_first, rule));
+    losses_settle(machine);
     STATE_RAISE(log_trimmed, machine, log_first);
     result->status = STATUS_OK;
     result->cut = machine_cut_done(machine);
@@ -132,7 +136,7 @@ void apply_cut(struct machine *machine, const struct operation *operation,
 
 /* Move the queues that grew in a segment to where they stood at its end. Returns how many
  * messages that deletes. */
-static uint64_t queues_cut(struct machine *machine, uint64_t number)
+static uint64_t queues_cut(struct machine *machine, uint64_t number, enum loss_rule rule)
 {
     struct buf packed = {0};
     enum status status = segment_ends_read(machine, number, &packed);
@@ -149,7 +153,8 @@ static uint64_t queues_cut(struct machine *machine, uint64_t number)
         }
         ASSERT(topic == NULL || (uint32_t)end.queue_id < topic->queue_count);
         if (topic != NULL) { // It may have been deleted meanwhile.
-            messages += queue_trim(machine, &topic->queues[end.queue_id], end.offset_next, number);
+            messages +=
+                queue_trim(machine, &topic->queues[end.queue_id], end.offset_next, number, rule);
         }
     }
     segment_usage_cut(machine, number);
@@ -159,7 +164,7 @@ static uint64_t queues_cut(struct machine *machine, uint64_t number)
 
 /* Roll back what waits for a person below log_first, but not too much at once: returns how far the
  * log may be cut now. */
-static uint64_t expired_drop(struct machine *machine, uint64_t log_first)
+static uint64_t expired_drop(struct machine *machine, uint64_t log_first, enum loss_rule rule)
 {
     for (uint32_t count = 0;; count++) {
         struct heap_node *node = heap_first(&machine->expired);
@@ -171,6 +176,10 @@ static uint64_t expired_drop(struct machine *machine, uint64_t log_first)
         }
         struct transaction *transaction = CONTAINER_OF(node, struct transaction, due);
         ASSERT(transaction->state == TRANSACTION_EXPIRED);
+        const struct work_owner owner = transaction_owner(transaction);
+        losses_note(machine, &owner,
+                    (struct eviction){rule, transaction->stored_ms, transaction->stored_ms},
+                    transaction_awaits_operator(transaction));
         transaction->dropped_by_cut = true;
         transaction_move(machine, transaction, MOVE_ROLL_BACK, 0);
         machine->meta.counters.rollbacks++;

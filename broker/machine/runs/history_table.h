@@ -29,6 +29,12 @@ struct topic_history {
     /* With `import_ms`, the topic's last import (imports.h). Set from feature level 5 on. */
     uint64_t import_end;
     uint64_t import_ms;
+    /* The next two are set from feature level 7 on. An estimate of the bytes in `usage` whose
+     * messages are deleted: */
+    uint64_t deleted_size;
+    /* Paged pops and lite queues lose their entries after the messages, and take the rule from
+     * here. */
+    struct eviction last_eviction;
     bool feeds_lmq; /* The topic added messages to LMQs below feature level 4. */
     struct list dirty;
     struct list growing; /* Linked in history_state.growing while newest_size is not 0. */
@@ -83,6 +89,10 @@ uint64_t topics_lmq_horizon(const struct machine *machine);
  * on. */
 void lmq_horizon_renew(struct machine *machine);
 void topic_usage_grow(struct machine *machine, struct topic *topic, uint64_t size);
+/* Keep topic_mean_size() right between the deletion of messages and the return of their space. */
+void topic_note_deleted(struct machine *machine, struct topic *topic, uint64_t size);
+void topic_note_freed(struct machine *machine, struct topic *topic, uint64_t size);
+struct eviction topic_last_eviction(const struct topic *topic);
 /* Stores how many bytes each topic added to segment `number`. Call when that segment is
  * complete. */
 void segment_usage_write(struct machine *machine, uint64_t number);
@@ -105,7 +115,8 @@ WARN_UNUSED enum status queue_history_read(struct machine *machine, const struct
 
 /* Trims a queue when a CUT removes `segment`, at whose end the queue had reached offset `end`.
  * Returns how many messages are lost because no pack has them. */
-uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, uint64_t segment);
+uint64_t queue_trim(struct machine *machine, struct queue *queue, int64_t end, uint64_t segment,
+                    enum loss_rule rule);
 void segment_usage_cut(struct machine *machine, uint64_t number);
 
 /* --- queues/machine_topic.c --------------------------------------------------------------- */

@@ -60,6 +60,8 @@ struct topic_usage {
     uint64_t archive;
 };
 struct topic_usage topic_usage(const struct topic *topic);
+/* Estimates the mean size of the topic's retained messages, in bytes. Walks its queues. */
+uint64_t topic_mean_size(const struct topic *topic);
 
 /* Returns the topic's horizon: no message at or above this position has been deleted, and those
  * below it are deleted or about to be. */
@@ -81,10 +83,12 @@ struct segment_usage {
 WARN_UNUSED enum status machine_segment_usage(const struct machine *machine, uint64_t number,
                                               struct segment_usage *usage);
 
-/* Lists up to `max` expired half messages that were stored or checked since `since_ms`, and whose
- * bodies lie below `end`. Sets position, body_position, size and crc. Returns the count. */
-uint32_t machine_expired_messages(const struct machine *machine, uint64_t end, uint64_t since_ms,
-                                  uint32_t max, struct index_entry *out);
+typedef bool transaction_filter(const void *context, const struct transaction *transaction);
+/* Lists up to `max` of the wanted expired half messages whose bodies lie below `end`, in no order.
+ * Sets position, body_position, size and crc. Returns the count. */
+uint32_t machine_expired_messages(const struct machine *machine, uint64_t end,
+                                  transaction_filter *wanted, const void *context, uint32_t max,
+                                  struct index_entry *out);
 
 /* --- Runs --------------------------------------------------------------------------------- */
 

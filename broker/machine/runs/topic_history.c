@@ -2,15 +2,17 @@
  * occupies. The rows are:
  *
  *   topic  u64 bytes in the log, the store and the archive, u64 bytes in the newest segment,
- *          u64 horizon, u8 feeds an LMQ; after an import at level 5, its u64 end and u64 time
+ *          u64 horizon, u8 feeds an LMQ; after an import at level 5, its u64 end and u64 time;
+ *          after a deletion at level 7, also u64 deleted bytes, u8 rule and its two u64 times
  *   queue  (the key ends with the queue id) u64 local first offset, u64 packed end */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged/paged.h"
 #include "broker/machine/runs/history_table.h"
+#include "common/base/min_max.h"
 
 #include <stdlib.h>
 
-enum { TOPIC_ROW_SIZE = 41, TOPIC_ROW_MAX = 57, QUEUE_ROW_SIZE = 16 };
+enum { TOPIC_ROW_SIZE = 41, TOPIC_ROW_IMPORTED = 57, TOPIC_ROW_MAX = 82, QUEUE_ROW_SIZE = 16 };
 
 static struct topic_history *topic_history_of(struct topic *topic)
 {
@@ -146,6 +148,43 @@ void topic_usage_grow(struct machine *machine, struct topic *topic, uint64_t siz
     }
 }
 
+static uint64_t total_size(const struct topic *topic)
+{
+    const struct topic_usage usage = topic_usage(topic);
+    return usage.log + usage.store + usage.archive;
+}
+
+uint64_t topic_mean_size(const struct topic *topic)
+{
+    int64_t copies = 0; // A message may be both in a pack and in the log.
+    for (uint32_t i = 0; topic->history != NULL && i < topic->queue_count; i++) {
+        const struct queue *queue = &topic->queues[i];
+        copies += queue->offset_next - queue_local_first(queue);
+        copies += queue_packed_end(queue) - queue->offset_first;
+    }
+    return copies == 0 ? 0 : (total_size(topic) - topic->history->deleted_size) / (uint64_t)copies;
+}
+
+void topic_note_deleted(struct machine *machine, struct topic *topic, uint64_t size)
+{
+    if (machine_has(machine, CAPABILITY_SPARING)) {
+        struct topic_history *history = topic_history_change(machine, topic);
+        history->deleted_size = u64_min(history->deleted_size + size, total_size(topic));
+    }
+}
+
+void topic_note_freed(struct machine *machine, struct topic *topic, uint64_t size)
+{
+    // Deleted messages are the oldest, so their space returns first.
+    struct topic_history *history = topic_history_change(machine, topic);
+    history->deleted_size -= u64_min(history->deleted_size, size);
+}
+
+struct eviction topic_last_eviction(const struct topic *topic)
+{
+    return topic->history == NULL ? (struct eviction){0} : topic->history->last_eviction;
+}
+
 static int usage_compare(const void *left, const void *right)
 {
     return le64_get(left) < le64_get(right) ? -1 : le64_get(left) > le64_get(right);
@@ -183,7 +222,14 @@ static struct slice topic_row(const struct topic_history *history, uint8_t row[T
     row[40] = history->feeds_lmq;
     le64_put(row + 41, history->import_end);
     le64_put(row + 49, history->import_ms);
-    return slice_of(row, history->import_end == 0 ? TOPIC_ROW_SIZE : TOPIC_ROW_MAX);
+    le64_put(row + 57, history->deleted_size);
+    row[65] = (uint8_t)history->last_eviction.rule;
+    le64_put(row + 66, history->last_eviction.first_ms);
+    le64_put(row + 74, history->last_eviction.last_ms);
+    if (history->deleted_size != 0 || history->last_eviction.rule != NO_LOSS) {
+        return slice_of(row, TOPIC_ROW_MAX);
+    }
+    return slice_of(row, history->import_end == 0 ? TOPIC_ROW_SIZE : TOPIC_ROW_IMPORTED);
 }
 
 static struct slice queue_row(const struct queue_history *history, uint8_t row[QUEUE_ROW_SIZE])
@@ -239,7 +285,9 @@ void topic_history_free(struct topic *topic)
 
 enum status topic_history_load(struct machine *machine, struct topic *topic, struct slice value)
 {
-    if ((value.size != TOPIC_ROW_SIZE && value.size != TOPIC_ROW_MAX) || value.data[40] > 1) {
+    bool deleted = value.size == TOPIC_ROW_MAX && value.data[65] <= LOSS_RULE_LAST;
+    if ((value.size != TOPIC_ROW_SIZE && value.size != TOPIC_ROW_IMPORTED && !deleted) ||
+        value.data[40] > 1) {
         return STATUS_CORRUPT;
     }
     struct topic_history *history = topic_history_of(topic);
@@ -248,7 +296,12 @@ enum status topic_history_load(struct machine *machine, struct topic *topic, str
     history->newest_size = le64_get(value.data + 24);
     history->horizon = le64_get(value.data + 32);
     history->feeds_lmq = value.data[40] != 0;
-    if (value.size == TOPIC_ROW_MAX) {
+    if (deleted) {
+        history->deleted_size = le64_get(value.data + 57);
+        history->last_eviction = (struct eviction){
+            (enum loss_rule)value.data[65], le64_get(value.data + 66), le64_get(value.data + 74)};
+    }
+    if (value.size >= TOPIC_ROW_IMPORTED) {
         history->import_end = le64_get(value.data + 41);
         history->import_ms = le64_get(value.data + 49);
     }

@@ -23,6 +23,7 @@
  *   K  the same                                         filter of a page of the key index
  *   r  position of the copy                             relocated message
  *   z                                                   early deletion, if there was any
+ *   ^  rule (1), kind (1), group name, 0, topic name    lost work; with no further key, its totals
  *   G  0 (1), segment, position that made it visible    message that pins that segment
  *   G  1 (1), position                                  where such a message was copied to
  *   H                                                   steps of the log's time, if any
@@ -88,6 +89,7 @@ enum key_family {
     KEY_FILTER = 'K',
     KEY_RELOCATION = 'r',
     KEY_EARLY_DELETION = 'z',
+    KEY_LOSS = '^',
     KEY_PIN = 'G',
     KEY_CLOCK_STEPS = 'H',
     KEY_SEGMENT = 's',

@@ -3,6 +3,7 @@
 #ifndef BROKER_MACHINE_TRANSACTIONS_TRANSACTION_STATES_H
 #define BROKER_MACHINE_TRANSACTIONS_TRANSACTION_STATES_H
 
+#include "broker/machine/consumers/unfinished.h"
 #include "broker/machine/machine.h"
 
 static inline bool transaction_is_open(const struct transaction *transaction)
@@ -30,6 +31,28 @@ static inline uint64_t transaction_waiting_since_ms(const struct transaction *tr
 static inline bool transaction_had_provisional_rollback(const struct transaction *transaction)
 {
     return transaction->notes.provisional_ms != 0;
+}
+
+/* True if the transaction is unfinished work that only an operator, or a late decision, ends. One
+ * that expired after its checker said "rollback" is not: only the confirmation is missing. */
+static inline bool transaction_awaits_operator(const struct transaction *transaction)
+{
+    return transaction->state == TRANSACTION_EXPIRED &&
+           (transaction->claim == CLAIM_OPEN || !transaction_had_provisional_rollback(transaction));
+}
+
+/* The time from which retention counts an expired transaction's age. */
+static inline uint64_t transaction_idle_since_ms(const struct transaction *transaction)
+{
+    return transaction->last_check_ms > transaction->stored_ms ? transaction->last_check_ms
+                                                               : transaction->stored_ms;
+}
+
+static inline struct work_owner transaction_owner(const struct transaction *transaction)
+{
+    const struct topic *topic = transaction->topic;
+    return (struct work_owner){WORK_TRANSACTIONS, transaction->group->node.key,
+                               topic == NULL ? slice_text("") : topic->node.key};
 }
 
 /* True if the transaction has ended in a commit, whether this half message or a twin is delivered.

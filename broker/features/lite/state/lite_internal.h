@@ -84,6 +84,19 @@ void lite_append_all(struct machine *machine, struct slice topic, struct slice n
 void lite_queues_foresee(const struct machine *machine, struct slice topic, struct slice names);
 void lite_sweep_foresee(const struct machine *machine, struct lite_place place);
 
+/* --- lite_unfinished.c -------------------------------------------------------------------- */
+
+struct lite_offset {
+    struct slice group; /* Borrowed from a paged row. */
+    int64_t offset;
+};
+/* Lists the offsets of the queue's first consumer groups, and returns their count. */
+uint32_t lite_offsets_read(const struct machine *machine, struct lite_place place,
+                           struct lite_offset out[LITE_SWEEP_ROWS_MAX]);
+/* Records who had not finished these entries from offset `first` on, whose messages are deleted. */
+void lite_losses_record(struct machine *machine, struct lite_place place, int64_t first,
+                        const struct lite_entry *entries, uint32_t count);
+
 /* --- lmq_feeds.c -------------------------------------------------------------------------- */
 
 /* Add an LMQ entry to, or remove it from, the count of its source topic (lmq_feeds.h). Both ignore

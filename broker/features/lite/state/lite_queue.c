@@ -195,6 +195,7 @@ void lite_sweep_foresee(const struct machine *machine, struct lite_place place)
          count <= LITE_SWEEP_ROWS_MAX && paged_walk_next(&walk, &key, &value) == STATUS_OK;) {
         count++;
     }
+    (void)lite_offsets_read(machine, place, (struct lite_offset[LITE_SWEEP_ROWS_MAX]){0});
 }
 
 /* Selects entries that a sweep removes even though their messages still exist: those below the
@@ -211,6 +212,7 @@ static bool trim(struct machine *machine, struct lite_place place, struct lite_q
 {
     uint32_t count = 0;
     struct lite_entry front;
+    struct lite_entry removed[LITE_SWEEP_ROWS_MAX];
     // Read the queue's entries one by one, because earlier operations of this log entry may have
     // appended some that no prefetched range covers.
     while (queue->first < queue->next &&
@@ -221,7 +223,10 @@ static bool trim(struct machine *machine, struct lite_place place, struct lite_q
         struct key key = lite_key_entry(place, queue->first++);
         paged_delete(machine, key_slice(&key));
         lmq_feed_remove(machine, &front);
-        count++;
+        removed[count++] = front;
+    }
+    if (doomed.below == 0) {
+        lite_losses_record(machine, place, queue->first - count, removed, count);
     }
     lite_space_count(machine, place.topic, 0, -(int64_t)count);
     if (queue->first < queue->next) {

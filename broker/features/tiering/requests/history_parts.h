@@ -13,6 +13,7 @@ enum { REWRITE_SOURCES_MAX = 8 };
  * packs. */
 struct pack_order {
     uint64_t class_ms;
+    enum loss_rule rule; /* With PACK_CLASS_SPARED: that of the trim which needs the pack. */
     /* The range of log positions to pack. The order is empty if `until` is 0 and it has no source
      * packs. */
     uint64_t from;
@@ -34,6 +35,7 @@ struct expirer {
     uint64_t round_ms;
     struct buf topics; /* The ids of the topics that this expiry round has yet to check. */
     uint32_t proposed;
+    bool spared_packs; /* Some packs may end before their topic's retention does. */
 };
 
 struct run_sweeper {
@@ -109,6 +111,7 @@ bool history_place(const struct broker *broker, uint64_t *lineage);
 /* Returns the topic's own retention (reserve_time.h), or RESERVE_DEFAULT if it follows
  * fileReservedTime. */
 uint64_t topic_own_retention_ms(const struct broker *broker, const struct topic *topic);
+bool topic_outlives_default(const struct broker *broker, const struct topic *topic);
 /* Returns whether a message of the topic at this position must be copied to a pack before its log
  * segment is deleted. */
 bool history_keeps(const struct broker *broker, const struct topic *topic, uint64_t position);
@@ -116,6 +119,23 @@ void history_wake(struct broker *broker, enum work_state *state);
 WARN_UNUSED enum status history_propose(struct broker *broker, enum operation_type type,
                                         const struct operation_history *operation,
                                         const struct waiter *waiter);
+
+/* --- spare_packs.c, expiry_plan.c --------------------------------------------------------- */
+
+/* Returns the retention that a pack's class stands for, in ms; 0: unlimited. */
+uint64_t pack_class_ms(const struct broker *broker, uint64_t class_ms);
+/* Finds the queue's first message that needs a pack only because it is unfinished. Returns its
+ * position, or UINT64_MAX. The caller sees a failed read in machine_index_status(). */
+uint64_t spare_first_unpacked(const struct broker *broker, const struct queue *queue,
+                              int64_t *offset);
+
+struct expiry_plan {
+    enum operation_type type; /* DISCARD or EVICT. */
+    uint64_t horizon;
+    struct buf items; /* The caller closes it. */
+};
+/* Fills a zeroed plan, which is valid only if machine_index_status() is STATUS_OK afterwards. */
+void expiry_plan(struct broker *broker, const struct topic *topic, struct expiry_plan *plan);
 
 /* --- packer.c, expirer.c, pack_janitor.c -------------------------------------------------- */
 

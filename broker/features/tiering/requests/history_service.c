@@ -100,7 +100,7 @@ uint64_t topic_retention_ms(const struct broker *broker, const struct topic *top
     return ms == RESERVE_UNLIMITED ? 0 : ms;
 }
 
-static bool outlives_default(const struct broker *broker, const struct topic *topic)
+bool topic_outlives_default(const struct broker *broker, const struct topic *topic)
 {
     uint64_t ms = topic_own_retention_ms(broker, topic);
     uint64_t default_ms = live_retention_ms(&broker->live);
@@ -109,7 +109,7 @@ static bool outlives_default(const struct broker *broker, const struct topic *to
 
 bool history_keeps(const struct broker *broker, const struct topic *topic, uint64_t position)
 {
-    return position < broker->history->demand.all_below || outlives_default(broker, topic);
+    return position < broker->history->demand.all_below || topic_outlives_default(broker, topic);
 }
 
 static void watch_clock(struct broker *broker)

@@ -1,5 +1,6 @@
 /* Fills a pack from the log. A plan first gives each message its place in the pack, and then the
  * log is read once, in log order. */
+#include "broker/core/backlogs/backlogs.h"
 #include "broker/core/read/reader.h"
 #include "broker/features/tiering/requests/pack_job.h"
 #include "broker/machine/segments/imports.h"
@@ -58,8 +59,10 @@ static void list_topics(struct pack_job *job)
     MAP_FOREACH(node, machine_topics(broker->machine))
     {
         const struct topic *topic = CONTAINER_OF(node, struct topic, node);
-        if (topic_retention_ms(broker, topic) == job->order.class_ms &&
-            history_keeps(broker, topic, job->order.from)) {
+        if (job->order.class_ms == PACK_CLASS_SPARED
+                ? backlogs_spare_topic(broker, topic)
+                : topic_retention_ms(broker, topic) == job->order.class_ms &&
+                      history_keeps(broker, topic, job->order.from)) {
             buf_put(&job->topics, &topic->id, sizeof topic->id);
         }
     }
@@ -113,6 +116,14 @@ static enum status plan_queue(struct pack_job *job, const struct queue *queue)
     struct index_entry entries[ENTRIES_AT_ONCE];
     uint32_t count = 0;
     uint64_t position = 0;
+    if (job->order.class_ms == PACK_CLASS_SPARED && job->offset == 0) {
+        int64_t first;
+        if (spare_first_unpacked(job->broker, queue, &first) >= job->order.until) {
+            return machine_index_status(machine);
+        }
+        // Existing history is continued without a hole.
+        job->offset = queue_packed_end(queue) == queue->offset_first ? first : 0;
+    }
     job->offset = job->offset > queue_packed_end(queue) ? job->offset : queue_packed_end(queue);
     if (job->offset >= queue->offset_next) {
         return STATUS_OK;

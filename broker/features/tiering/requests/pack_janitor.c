@@ -34,12 +34,13 @@ enum {
 
 static bool is_mostly_dead(const struct broker *broker, const struct held_pack *held)
 {
-    uint64_t settle_ms = held->pack.class_ms / SETTLE_DIVISOR;
+    uint64_t class_ms = pack_class_ms(broker, held->pack.class_ms);
+    uint64_t settle_ms = class_ms / SETTLE_DIVISOR;
     settle_ms = settle_ms < SETTLE_MIN_MS ? SETTLE_MIN_MS : settle_ms;
     settle_ms = settle_ms > SETTLE_MAX_MS ? SETTLE_MAX_MS : settle_ms;
     // In the store, deleted messages take disk space that an operator may be waiting for.
-    bool lasts = held->pack.class_ms == 0 ||
-                 held->pack.time_high_ms + held->pack.class_ms > broker_now_ms(broker) + settle_ms;
+    bool lasts =
+        class_ms == 0 || held->pack.time_high_ms + class_ms > broker_now_ms(broker) + settle_ms;
     settle_ms = held->pack.lineage == 0 && lasts ? SETTLE_MIN_MS : settle_ms;
     return held->live_size < held->pack.blocks_size / 2 &&
            broker_now_ms(broker) >= held->changed_ms + settle_ms;

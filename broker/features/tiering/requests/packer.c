@@ -105,10 +105,11 @@ static uint64_t import_end_of(const struct machine *machine, const struct pack_r
 bool pack_job_run_takes(const struct pack_job *job, uint32_t count, size_t size, uint64_t time_ms)
 {
     const struct pack_run *run = pack_builder_open_run(&job->builder);
-    uint64_t span_ms = job->order.class_ms / RUN_SPAN_DIVISOR;
+    uint64_t class_ms = pack_class_ms(job->broker, job->order.class_ms);
+    uint64_t span_ms = class_ms / RUN_SPAN_DIVISOR;
     return run != NULL && run->count + count <= PACK_BLOCK_MESSAGES_MAX &&
            run->block.size + size <= PACK_BLOCK_TARGET &&
-           (job->order.class_ms == 0 || time_ms <= run->first_ms + span_ms ||
+           (class_ms == 0 || time_ms <= run->first_ms + span_ms ||
             run->first_position < import_end_of(job->broker->machine, run));
 }
 
@@ -193,7 +194,11 @@ static void propose_record(struct pack_job *job)
     pack_builder_describe(&job->builder, &job->pack, &data);
     const struct operation_history record = {.replaces_runs = job->order.source_count > 0,
                                              .data = buf_slice(&data)};
-    (void)propose(job, OPERATION_PACK, record, PACK_DONE);
+    const struct operation_history spare = {
+        .rule = job->order.rule, .horizon = job->order.from, .data = record.data};
+    bool spares = job->order.class_ms == PACK_CLASS_SPARED && job->order.source_count == 0;
+    (void)propose(job, spares ? OPERATION_SPARE : OPERATION_PACK, spares ? spare : record,
+                  PACK_DONE);
     buf_close(&data);
 }
 

@@ -4,6 +4,7 @@
 #include "broker/features/tiering/state/packs.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged/paged.h"
+#include "common/base/min_max.h"
 
 static struct queue *queue_of(const struct machine *machine, uint64_t topic_id, int32_t queue_id)
 {
@@ -32,8 +33,23 @@ static void run_remove(struct machine *machine, const struct pack_run *run)
         uint64_t *usage = usage_of(machine, topic, &held->pack);
         ASSERT(*usage >= run->block.size);
         *usage -= run->block.size;
+        topic_note_freed(machine, topic, run->block.size);
     }
     pack_lose_run(machine, run);
+}
+
+/* Deletes the queue's messages below `offset`, whose mean size the caller has estimated. */
+static void delete_front(struct machine *machine, struct queue *queue, int64_t offset,
+                         struct eviction eviction, uint64_t mean_size)
+{
+    int64_t copies = i64_min(offset, queue_packed_end(queue)) - queue->offset_first +
+                     i64_max(0, offset - queue_local_first(queue));
+    topic_note_deleted(machine, queue->topic, (uint64_t)copies * mean_size);
+    losses_note_range(machine, queue, queue->offset_first, offset, eviction);
+    queue_cut(machine, queue, offset);
+    STATE_RAISE(front_deleted, machine, queue, offset);
+    // Report the change, since an ordered pop may have waited behind a discarded message.
+    queue_report(machine, queue);
 }
 
 /* --- Packs -------------------------------------------------------------------------------- */
@@ -176,16 +192,52 @@ static bool pack_check(const struct operation_history *operation, struct pack *p
     return end == pack->blocks_size;
 }
 
-static enum status record_pack(struct machine *machine, const struct operation_history *operation)
+/* History must start at its queue's first offset. So this deletes what precedes the runs of a SPARE
+ * in the queues that have no history. */
+static void begin_at_runs(struct machine *machine, const struct operation_history *spare,
+                          struct slice runs)
+{
+    uint64_t first_ms = segment_at(machine, machine->meta.cut_position)->row.first_ms;
+    const struct queue *previous = NULL;
+    uint64_t mean_size = 0;
+    struct pack_run run;
+    for (size_t at = 0; at < runs.size && pack_run_decode(runs.data + at, &run);
+         at += PACK_RUN_SIZE) {
+        struct queue *queue = queue_of(machine, run.topic_id, run.queue_id);
+        if (queue == NULL || queue == previous) {
+            continue;
+        }
+        if (previous == NULL || previous->topic != queue->topic) {
+            mean_size = topic_mean_size(queue->topic);
+            if (!topic_has_history(queue->topic)) {
+                topic_horizon_raise(machine, queue->topic,
+                                    u64_min(spare->horizon, run.first_position));
+            }
+        }
+        previous = queue;
+        if (queue_packed_end(queue) == queue->offset_first && run.first > queue->offset_first &&
+            run.first < queue->offset_next) {
+            const struct eviction eviction = {(enum loss_rule)spare->rule, first_ms, run.logged_ms};
+            delete_front(machine, queue, run.first, eviction, mean_size);
+        }
+    }
+    losses_settle(machine);
+}
+
+static enum status record_pack(struct machine *machine, const struct operation_history *operation,
+                               bool spares)
 {
     struct held_pack held = {.changed_ms = machine->meta.clock_ms};
     struct slice runs;
     if (!is_open(machine, operation->id)) {
         return STATUS_STALE;
     }
-    if (!pack_check(operation, &held.pack, &runs) ||
+    if (!pack_check(operation, &held.pack, &runs) || (spares && operation->rule > LOSS_RULE_LAST) ||
         machine->packs->part_bytes != (held.pack.lineage == 0 ? held.pack.size : 0)) {
         return STATUS_MALFORMED;
+    }
+    if (spares) {
+        begin_at_runs(machine, operation, runs);
     }
     // Add the pack first, because the rows of its runs are valid only while it is in the table.
     pack_add(machine, &held);
@@ -194,7 +246,7 @@ static enum status record_pack(struct machine *machine, const struct operation_h
         bool valid = pack_run_decode(runs.data + at, &run);
         ASSERT(valid);
         run.pack_id = held.pack.id;
-        if (run_adopt(machine, &held.pack, &run, operation->replaces_runs != 0)) {
+        if (run_adopt(machine, &held.pack, &run, !spares && operation->replaces_runs != 0)) {
             held.live_runs++;
             held.live_size += run.block.size;
         }
@@ -217,11 +269,20 @@ static enum status forget_pack(struct machine *machine, uint64_t id)
 
 /* --- Deletion ----------------------------------------------------------------------------- */
 
+static struct eviction eviction_of(const uint8_t *item, size_t size)
+{
+    const uint8_t *rest = item + DISCARD_ITEM_SIZE;
+    return size == DISCARD_ITEM_SIZE
+               ? (struct eviction){NO_LOSS, 0, 0}
+               : (struct eviction){(enum loss_rule)u64_min(rest[0], LOSS_RULE_LAST),
+                                   le64_get(rest + 1), le64_get(rest + 9)};
+}
+
 static enum status discard_front(struct machine *machine, const struct operation_history *discard,
-                                 struct operation_result *result)
+                                 size_t item_size, struct operation_result *result)
 {
     struct topic *topic = topic_by_id(machine, discard->id);
-    if (topic == NULL || discard->data.size % DISCARD_ITEM_SIZE != 0) {
+    if (topic == NULL || discard->data.size % item_size != 0) {
         return topic == NULL ? STATUS_TOPIC_UNKNOWN : STATUS_MALFORMED;
     }
     if (discard->topic_changed_index == 0 && machine_gate(machine) != STATUS_OK) {
@@ -231,18 +292,21 @@ static enum status discard_front(struct machine *machine, const struct operation
         // The topic has changed since the proposal, so its retention may be longer.
         return STATUS_STALE;
     }
-    for (size_t at = 0; at < discard->data.size; at += DISCARD_ITEM_SIZE) {
+    if (item_size == DISCARD_ITEM_SIZE && machine_has(machine, CAPABILITY_SPARING)) {
+        topic_history_change(machine, topic)->last_eviction = (struct eviction){NO_LOSS, 0, 0};
+    }
+    uint64_t mean_size = topic_mean_size(topic);
+    for (size_t at = 0; at < discard->data.size; at += item_size) {
         struct queue *queue =
             queue_of(machine, topic->id, (int32_t)le32_get(discard->data.data + at));
         int64_t offset = (int64_t)le64_get(discard->data.data + at + 4);
         if (queue != NULL && offset > queue->offset_first && offset <= queue->offset_next) {
             result->discarded += (uint64_t)(offset - queue->offset_first);
-            queue_cut(machine, queue, offset);
-            STATE_RAISE(front_deleted, machine, queue, offset);
-            // Report the change, since an ordered pop may have waited behind a discarded message.
-            queue_report(machine, queue);
+            delete_front(machine, queue, offset, eviction_of(discard->data.data + at, item_size),
+                         mean_size);
         }
     }
+    losses_settle(machine);
     uint64_t bound = machine->entry_position;
     topic_horizon_raise(machine, topic, discard->horizon < bound ? discard->horizon : bound);
     machine->history.discards++;
@@ -287,13 +351,14 @@ void apply_pack_part(struct machine *machine, const struct operation *operation,
 void apply_pack(struct machine *machine, const struct operation *operation,
                 struct operation_result *result)
 {
-    result->status = record_pack(machine, &operation->history);
+    result->status = record_pack(machine, &operation->history, operation->type == OPERATION_SPARE);
 }
 
 void apply_discard(struct machine *machine, const struct operation *operation,
                    struct operation_result *result)
 {
-    result->status = discard_front(machine, &operation->history, result);
+    size_t item_size = operation->type == OPERATION_EVICT ? EVICT_ITEM_SIZE : DISCARD_ITEM_SIZE;
+    result->status = discard_front(machine, &operation->history, item_size, result);
 }
 
 void apply_run_sweep(struct machine *machine, const struct operation *operation,

@@ -40,6 +40,9 @@ enum {
     PACK_FILTER_PROBES = 7,
 };
 
+/* The class of a pack whose messages are kept only until they are finished. */
+#define PACK_CLASS_SPARED UINT64_MAX
+
 struct pack {
     uint64_t id;
     /* The id of the backup whose archive folder holds the pack; 0: the store holds it. */

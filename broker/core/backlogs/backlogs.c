@@ -1,0 +1,117 @@
+/* Answers questions from the last complete account. */
+#include "broker/core/backlogs/backlog_passes.h"
+#include "broker/core/stats/delivered.h"
+#include "broker/machine/hooks.h"
+#include "broker/machine/state/clock_steps.h"
+#include "broker/machine/transactions/transaction_states.h"
+#include "common/remoting/body_heartbeat.h"
+
+static const struct backlog_account *account_of(const struct broker *broker)
+{
+    return broker->backlogs->main.done;
+}
+
+const struct backlog *backlog_find(const struct broker *broker, const struct work_owner *owner)
+{
+    uint8_t key[WORK_KEY_MAX];
+    bool valid = owner->group.size <= NAME_MAX_SIZE && owner->topic.size <= NAME_MAX_SIZE;
+    struct map_node *node =
+        valid ? map_find(&account_of(broker)->backlogs, work_key(owner, key)) : NULL;
+    return node == NULL ? NULL : CONTAINER_OF(node, struct backlog, node);
+}
+
+static uint64_t deadline_ms(const struct broker *broker, const struct backlog *backlog,
+                            uint64_t since_ms)
+{
+    return backlog->life.ms == UINT64_MAX
+               ? 0
+               : since_ms + machine_clock_steps_since(broker->machine, since_ms) + backlog->life.ms;
+}
+
+uint64_t backlog_deadline_ms(const struct broker *broker, const struct backlog *backlog)
+{
+    return backlog == NULL ? 0 : deadline_ms(broker, backlog, backlog->oldest_ms);
+}
+
+uint64_t transaction_deadline_ms(const struct broker *broker, const struct transaction *half)
+{
+    const struct work_owner owner = transaction_owner(half);
+    const struct backlog *backlog =
+        transaction_awaits_operator(half) ? backlog_find(broker, &owner) : NULL;
+    return backlog == NULL ? 0 : deadline_ms(broker, backlog, transaction_idle_since_ms(half));
+}
+
+size_t backlogs_at_risk(const struct broker *broker, const struct backlog *const **out)
+{
+    *out = (const struct backlog *const *)(const void *)account_of(broker)->at_risk.data;
+    return account_of(broker)->at_risk.size / sizeof(void *);
+}
+
+bool work_is_awaited(const struct broker *broker, const struct work_owner *owner)
+{
+    const struct client_group *members =
+        channels_group(&broker->channels, MEMBER_CONSUMER, owner->group);
+    int64_t offset;
+    if (owner->kind != WORK_MESSAGES || members == NULL) {
+        return true;
+    }
+    // A consumer of LMQs never subscribes to the topic that holds their messages.
+    bool reads_lmqs = lite_has_lmqs(broker->machine) &&
+                      !machine_offset_find(broker->machine, owner->group, owner->topic, 0, &offset);
+    return members->message_model != MODEL_BROADCASTING &&
+           (reads_lmqs || !delivered_topic_left(broker, owner->group, owner->topic));
+}
+
+uint64_t backlogs_spared_size(const struct broker *broker, const struct topic *topic)
+{
+    if (topic == NULL) {
+        return account_of(broker)->spared_size;
+    }
+    const struct topic_account *sums = account_topic_find(account_of(broker), topic);
+    return sums == NULL ? 0 : sums->spared_size;
+}
+
+uint64_t backlogs_budget(const struct broker *broker)
+{
+    uint64_t budget = account_of(broker)->limits.budget;
+    return backlogs_spare_ms(broker, NULL) == 0 || budget == UINT64_MAX ? 0 : budget;
+}
+
+bool backlogs_spare_topic(const struct broker *broker, const struct topic *topic)
+{
+    const struct topic_account *sums = account_topic_find(account_of(broker), topic);
+    return sums != NULL && sums->has_floor && backlogs_spare_ms(broker, NULL) != 0;
+}
+
+int64_t backlogs_floor(const struct broker *broker, const struct queue *queue)
+{
+    const struct topic_account *sums = account_topic_find(account_of(broker), queue->topic);
+    if (backlogs_spare_ms(broker, NULL) == 0) {
+        return INT64_MAX;
+    }
+    if (account_of(broker)->known_ms == 0) {
+        return 0;
+    }
+    return sums == NULL || (uint32_t)queue->id >= sums->queue_count ? INT64_MAX
+                                                                    : sums->queues[queue->id].kept;
+}
+
+uint64_t backlogs_known_ms(const struct broker *broker)
+{
+    return backlogs_spare_ms(broker, NULL) == 0 ? UINT64_MAX : account_of(broker)->known_ms;
+}
+
+uint64_t backlogs_transaction_spare_ms(const struct broker *broker, const struct transaction *half)
+{
+    if (!transaction_awaits_operator(half) || backlogs_spare_ms(broker, NULL) == 0) {
+        return 0;
+    }
+    const struct work_owner owner = transaction_owner(half);
+    const struct backlog *backlog = backlog_find(broker, &owner);
+    return backlog != NULL && backlog->refused ? 0 : transactions_spare_ms(broker, half->topic);
+}
+
+uint64_t backlogs_transactions_size(const struct broker *broker)
+{
+    return account_of(broker)->transactions_size;
+}

@@ -1,0 +1,86 @@
+/* The leader's account of unfinished work (machine/consumers/unfinished.h): whose it is, whether
+ * retention spares it, and when it will be deleted (decision 0134).
+ *
+ * A pass over all readers renews the account in bounded steps, about every second and before each
+ * trim. It is soft state, so a new leader deletes nothing that could be spared until its first pass
+ * has ended. Times are the log's, in milliseconds. Loop thread only. */
+#ifndef BROKER_CORE_BACKLOGS_BACKLOGS_H
+#define BROKER_CORE_BACKLOGS_BACKLOGS_H
+
+#include "broker/core/backlogs/spare_rule.h"
+#include "broker/core/service.h"
+#include "broker/machine/consumers/unfinished.h"
+
+extern const struct service backlogs_service;
+
+/* --- For reports. A follower has no backlogs. Pointers are valid until the turn ends ---------- */
+
+struct backlog {
+    struct map_node node;
+    struct work_owner owner;
+    uint64_t count; /* Messages or transactions. */
+    /* The estimated bytes from its oldest message to the ends of the queues. */
+    uint64_t size;
+    uint64_t oldest_ms;
+    struct spare_life life;
+    bool refused; /* Retention has reached it, and it does not fit. */
+    /* private from here */
+    uint64_t position;      /* Of the oldest message. */
+    uint64_t lite_position; /* Of the oldest one in a lite queue; UINT64_MAX: none. */
+    bool pulls;             /* The owner reads the topic's own queues. */
+    struct heap_node by_size;
+    uint8_t key[];
+};
+
+/* Returns NULL if the owner has no unfinished work. */
+const struct backlog *backlog_find(const struct broker *broker, const struct work_owner *owner);
+/* The time from which retention can delete its oldest message, which may have passed; 0: never.
+ * Accepts NULL. */
+uint64_t backlog_deadline_ms(const struct broker *broker, const struct backlog *backlog);
+/* The same for one transaction; 0 unless it waits for an operator. */
+uint64_t transaction_deadline_ms(const struct broker *broker, const struct transaction *half);
+
+/* Lists the backlogs that have used half of their time, smallest first, except those that nobody
+ * waits for. */
+size_t backlogs_at_risk(const struct broker *broker, const struct backlog *const **out);
+/* False if the consumer group is connected, and now broadcasts or reads only other topics. */
+bool work_is_awaited(const struct broker *broker, const struct work_owner *owner);
+
+/* The estimated bytes that are kept beyond the retention, in one topic or, with NULL, in all. */
+uint64_t backlogs_spared_size(const struct broker *broker, const struct topic *topic);
+/* The space for them; 0 if nothing is spared, or before the first pass. */
+uint64_t backlogs_budget(const struct broker *broker);
+
+/* --- For retention ---------------------------------------------------------------------------- */
+
+struct backlog_limits {
+    uint64_t due; /* Retention wants to trim the log up to this position. */
+    uint64_t budget;
+    /* The bytes of log at which the rules for size and for full disks delete; UINT64_MAX: never. */
+    uint64_t size_max;
+    uint64_t disk_max;
+    bool archives; /* Then only age deletes messages. */
+};
+
+/* Call at each look of retention. Begins a pass if one is due, and returns the position up to which
+ * the account is good for a trim. */
+uint64_t backlogs_renew(struct broker *broker, const struct backlog_limits *limits);
+/* Returns true once when a pass has ended that a trim waits for. */
+bool backlogs_take_news(struct broker *broker);
+
+/* The age up to which the topic's unfinished messages are spared; 0: the rule is off. NULL stands
+ * for a topic without a retention of its own. */
+uint64_t backlogs_spare_ms(const struct broker *broker, const struct topic *topic);
+/* Whether any queue of the topic has a floor. */
+bool backlogs_spare_topic(const struct broker *broker, const struct topic *topic);
+/* The offset from which the queue's messages are spared; INT64_MAX: none is. It covers only the
+ * messages that were stored before backlogs_known_ms(), and is 0 while no pass has ended. */
+int64_t backlogs_floor(const struct broker *broker, const struct queue *queue);
+uint64_t backlogs_known_ms(const struct broker *broker);
+
+/* The age up to which this expired transaction is spared; 0: it is not. */
+uint64_t backlogs_transaction_spare_ms(const struct broker *broker, const struct transaction *half);
+/* The bytes of all spared transactions. */
+uint64_t backlogs_transactions_size(const struct broker *broker);
+
+#endif

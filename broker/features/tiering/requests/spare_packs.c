@@ -1,0 +1,72 @@
+/* Decides which unfinished messages (core/backlogs) need a pack before the log is trimmed. */
+#include "broker/core/backlogs/backlogs.h"
+#include "broker/features/tiering/requests/history_parts.h"
+#include "common/base/min_max.h"
+
+uint64_t pack_class_ms(const struct broker *broker, uint64_t class_ms)
+{
+    return class_ms == PACK_CLASS_SPARED ? live_spare_ms(&broker->live) : class_ms;
+}
+
+static bool is_older(const struct broker *broker, uint64_t position, uint64_t cutoff_ms)
+{
+    struct machine_segment segment;
+    return machine_segment_find(broker->machine, position / SEGMENT_SIZE, &segment) &&
+           segment.last_ms <= cutoff_ms;
+}
+
+uint64_t spare_first_unpacked(const struct broker *broker, const struct queue *queue,
+                              int64_t *offset)
+{
+    struct index_entry entry;
+    *offset = i64_max(backlogs_floor(broker, queue), queue_packed_end(queue));
+    if (*offset >= queue->offset_next ||
+        machine_queue_peek(broker->machine, queue, *offset, &entry) != STATUS_OK) {
+        return UINT64_MAX;
+    }
+    uint64_t cutoff_ms = history_cutoff_ms(broker, topic_retention_ms(broker, queue->topic));
+    bool ordinary = history_keeps(broker, queue->topic, entry.position) &&
+                    !is_older(broker, entry.position, cutoff_ms);
+    return ordinary ? UINT64_MAX : entry.position;
+}
+
+uint64_t history_survey_spared(struct broker *broker, uint64_t due, enum loss_rule rule)
+{
+    struct history_service *service = broker->history;
+    uint64_t safe = UINT64_MAX;
+    uint64_t from = UINT64_MAX;
+    if (due <= machine_cut_done(broker->machine).position) {
+        return UINT64_MAX;
+    }
+    MAP_FOREACH(node, machine_topics(broker->machine))
+    {
+        const struct topic *topic = CONTAINER_OF(node, struct topic, node);
+        uint64_t first = UINT64_MAX;
+        if (!backlogs_spare_topic(broker, topic)) {
+            continue;
+        }
+        for (uint32_t i = 0; i < topic->queue_count; i++) {
+            first = u64_min(first, spare_first_unpacked(broker, &topic->queues[i], &(int64_t){0}));
+        }
+        // The trim may take the segments whose time for sparing is over.
+        uint64_t cutoff_ms = history_cutoff_ms(broker, backlogs_spare_ms(broker, topic));
+        uint64_t kept = first;
+        while (kept < due && is_older(broker, kept, cutoff_ms)) {
+            kept += SEGMENT_SIZE;
+        }
+        safe = u64_min(safe, kept);
+        from = kept == first ? u64_min(from, first) : from;
+    }
+    if (machine_index_status(broker->machine) != STATUS_OK) {
+        return 0;
+    }
+    // SPARE deletes what precedes its runs, so earlier segments must have their ordinary packs.
+    uint64_t segment = from / SEGMENT_SIZE;
+    if (from < due && service->order.until == 0 && segment <= service->unpacked / SEGMENT_SIZE) {
+        service->order = (struct pack_order){.class_ms = PACK_CLASS_SPARED,
+                                             .rule = rule,
+                                             .from = from,
+                                             .until = (segment + 1) * SEGMENT_SIZE};
+    }
+    return safe;
+}

@@ -1,0 +1,70 @@
+/* What counts as unfinished work. Retention spares it (core/backlogs), or records its loss
+ * (losses.h), and both read this one definition.
+ *
+ * A consumer group has not finished the messages from its logged offset on, and those that it has
+ * popped and not acknowledged. In a queue without an offset it has finished nothing. Soft offsets
+ * do not count, because a failover takes them back. Loop thread only. */
+#ifndef BROKER_MACHINE_CONSUMERS_UNFINISHED_H
+#define BROKER_MACHINE_CONSUMERS_UNFINISHED_H
+
+#include "broker/machine/machine.h"
+
+struct offset_row;
+
+/* The numbers are stored. */
+enum work_kind {
+    WORK_MESSAGES = 0,     /* Of a consumer group, in a topic or in its retry topic. */
+    WORK_DEAD_LETTERS = 1, /* Of a consumer group, in its dead-letter topic. */
+    WORK_TRANSACTIONS = 2, /* Of a producer group. The topic is empty if it was deleted. */
+    WORK_KINDS,
+};
+
+/* Returns "messages", "deadLetters" or "transactions". */
+const char *work_kind_name(enum work_kind kind);
+
+/* Whose work it is. The names are borrowed. */
+struct work_owner {
+    enum work_kind kind;
+    struct slice group;
+    struct slice topic;
+};
+
+enum { WORK_KEY_MAX = 2 + (2 * NAME_MAX_SIZE) };
+
+/* Writes the kind, the group, a NUL and the topic, and returns those bytes. */
+struct slice work_key(const struct work_owner *owner, uint8_t to[WORK_KEY_MAX]);
+/* *owner borrows from the key. Returns false if that is malformed. */
+WARN_UNUSED bool work_key_parse(struct slice key, struct work_owner *owner);
+
+/* Someone who has to finish a topic's messages. Valid until the next apply. */
+struct topic_reader {
+    struct work_owner owner;
+    const struct topic *topic;
+    const struct offset_row *row; /* NULL: it has no offset in this broker group. */
+};
+
+typedef void topic_reader_visit(void *context, const struct topic_reader *reader);
+
+/* Returns false if the owner's topic does not exist. Not for WORK_TRANSACTIONS. */
+bool topic_reader_find(const struct machine *machine, const struct work_owner *owner,
+                       struct topic_reader *reader);
+/* Returns the reader's logged offset in a queue, or 0 if it has none. */
+int64_t topic_reader_offset(const struct topic_reader *reader, const struct queue *queue);
+
+/* Whether it holds popped messages of the topic. */
+bool topic_reader_pops(const struct machine *machine, const struct topic_reader *reader);
+/* Counts its retained, unfinished messages. */
+uint64_t topic_reader_unfinished(const struct machine *machine, const struct topic_reader *reader);
+
+/* Visits the reader that a retry or dead-letter topic has even before anyone stores an offset. */
+void topic_own_reader_visit(const struct machine *machine, const struct topic *topic,
+                            topic_reader_visit *visit, void *context);
+/* Visits all other readers of all topics in steps, as machine_backlog_scan() does. One that gets
+ * its first offset meanwhile may be visited twice. */
+WARN_UNUSED enum status topic_readers_scan(const struct machine *machine, struct buf *cursor,
+                                           size_t budget, topic_reader_visit *visit, void *context);
+/* Visits every reader of one topic once. The order differs between replicas. */
+void topic_readers_visit(const struct machine *machine, const struct topic *topic,
+                         topic_reader_visit *visit, void *context);
+
+#endif
