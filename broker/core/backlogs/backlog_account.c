@@ -145,6 +145,19 @@ static void note_oldest(struct machine *machine, const struct queue *queue, int6
         sum->oldest_ms, imported ? run.logged_ms : topic_logged_ms(machine, queue->topic, &entry));
 }
 
+static uint64_t lost_since_giving_way(const struct machine *machine, const struct work_owner *owner)
+{
+    uint64_t count = 0;
+    if (machine_loss_find(machine, owner, LOSS_BY_SPARE_SPACE) == NULL) {
+        return 0;
+    }
+    for (enum loss_rule rule = LOSS_BY_AGE; rule <= LOSS_RULE_LAST; rule++) {
+        const struct loss *loss = machine_loss_find(machine, owner, rule);
+        count += loss == NULL ? 0 : loss->count;
+    }
+    return count;
+}
+
 bool account_measure(struct broker *broker, struct backlog_account *account,
                      struct backlog *backlog)
 {
@@ -171,9 +184,7 @@ bool account_measure(struct broker *broker, struct backlog_account *account,
     }
     // A backlog that has given way is smaller afterwards. Until its group moves on it keeps its
     // former size, or it would be copied and dropped over and over.
-    const struct loss *displaced =
-        missed == 0 ? NULL : machine_loss_find(machine, owner, LOSS_BY_SPARE_SPACE);
-    span += displaced == NULL ? 0 : u64_min(missed, displaced->count);
+    span += missed == 0 ? 0 : u64_min(missed, lost_since_giving_way(machine, owner));
     backlog->size = span * account_topic(account, reader.topic)->mean_size;
     backlog->position = sum.position;
     backlog->oldest_ms = machine_index_status(machine) == STATUS_OK ? sum.oldest_ms : UINT64_MAX;

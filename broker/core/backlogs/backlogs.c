@@ -6,7 +6,7 @@
 #include "broker/machine/transactions/transaction_states.h"
 #include "common/remoting/body_heartbeat.h"
 
-static const struct backlog_account *account_of(const struct broker *broker)
+static const struct backlog_account *last_account(const struct broker *broker)
 {
     return broker->backlogs->main.done;
 }
@@ -16,7 +16,7 @@ const struct backlog *backlog_find(const struct broker *broker, const struct wor
     uint8_t key[WORK_KEY_MAX];
     bool valid = owner->group.size <= NAME_MAX_SIZE && owner->topic.size <= NAME_MAX_SIZE;
     struct map_node *node =
-        valid ? map_find(&account_of(broker)->backlogs, work_key(owner, key)) : NULL;
+        valid ? map_find(&last_account(broker)->backlogs, work_key(owner, key)) : NULL;
     return node == NULL ? NULL : CONTAINER_OF(node, struct backlog, node);
 }
 
@@ -43,8 +43,8 @@ uint64_t transaction_deadline_ms(const struct broker *broker, const struct trans
 
 size_t backlogs_at_risk(const struct broker *broker, const struct backlog *const **out)
 {
-    *out = (const struct backlog *const *)(const void *)account_of(broker)->at_risk.data;
-    return account_of(broker)->at_risk.size / sizeof(void *);
+    *out = (const struct backlog *const *)(const void *)last_account(broker)->at_risk.data;
+    return last_account(broker)->at_risk.size / sizeof(void *);
 }
 
 bool work_is_awaited(const struct broker *broker, const struct work_owner *owner)
@@ -65,31 +65,31 @@ bool work_is_awaited(const struct broker *broker, const struct work_owner *owner
 uint64_t backlogs_spared_size(const struct broker *broker, const struct topic *topic)
 {
     if (topic == NULL) {
-        return account_of(broker)->spared_size;
+        return last_account(broker)->spared_size;
     }
-    const struct topic_account *sums = account_topic_find(account_of(broker), topic);
+    const struct topic_account *sums = account_topic_find(last_account(broker), topic);
     return sums == NULL ? 0 : sums->spared_size;
 }
 
 uint64_t backlogs_budget(const struct broker *broker)
 {
-    uint64_t budget = account_of(broker)->limits.budget;
+    uint64_t budget = last_account(broker)->limits.budget;
     return backlogs_spare_ms(broker, NULL) == 0 || budget == UINT64_MAX ? 0 : budget;
 }
 
 bool backlogs_spare_topic(const struct broker *broker, const struct topic *topic)
 {
-    const struct topic_account *sums = account_topic_find(account_of(broker), topic);
+    const struct topic_account *sums = account_topic_find(last_account(broker), topic);
     return sums != NULL && sums->has_floor && backlogs_spare_ms(broker, NULL) != 0;
 }
 
 int64_t backlogs_floor(const struct broker *broker, const struct queue *queue)
 {
-    const struct topic_account *sums = account_topic_find(account_of(broker), queue->topic);
+    const struct topic_account *sums = account_topic_find(last_account(broker), queue->topic);
     if (backlogs_spare_ms(broker, NULL) == 0) {
         return INT64_MAX;
     }
-    if (account_of(broker)->known_ms == 0) {
+    if (last_account(broker)->known_ms == 0) {
         return 0;
     }
     return sums == NULL || (uint32_t)queue->id >= sums->queue_count ? INT64_MAX
@@ -98,7 +98,7 @@ int64_t backlogs_floor(const struct broker *broker, const struct queue *queue)
 
 uint64_t backlogs_known_ms(const struct broker *broker)
 {
-    return backlogs_spare_ms(broker, NULL) == 0 ? UINT64_MAX : account_of(broker)->known_ms;
+    return backlogs_spare_ms(broker, NULL) == 0 ? UINT64_MAX : last_account(broker)->known_ms;
 }
 
 uint64_t backlogs_transaction_spare_ms(const struct broker *broker, const struct transaction *half)
@@ -113,5 +113,5 @@ uint64_t backlogs_transaction_spare_ms(const struct broker *broker, const struct
 
 uint64_t backlogs_transactions_size(const struct broker *broker)
 {
-    return account_of(broker)->transactions_size;
+    return last_account(broker)->transactions_size;
 }
