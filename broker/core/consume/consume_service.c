@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/consume/processors.h"
+#include "broker/core/consume/replay_doubts.h"
 #include "broker/core/consume/reset_notes.h"
 #include "broker/core/consume/untracked_readers.h"
 #include "broker/machine/consumers/soft_offsets.h"
@@ -26,6 +27,7 @@ static void on_tick(struct broker *broker)
     pulls_tick(&broker->consume->pulls, now);
     pops_tick(&broker->consume->pops, now);
     subscription_inquiries_tick(broker, now);
+    replay_doubts_tick(broker, now);
     pop_sweeper_tick(broker);
     lock_leases_tick(broker);
     progress_tick(broker, now);
@@ -54,6 +56,7 @@ static void on_close(struct broker *broker)
 {
     // Pops that had proposed an operation have already ended, along with that operation.
     pops_close(&broker->consume->pops);
+    replay_doubts_close(broker);
     reset_notes_trim(&broker->consume->reset_notes, 0);
     map_close(&broker->consume->reset_notes);
 }

@@ -148,8 +148,7 @@ static struct offset_state move_if_reset(struct broker *broker, const struct req
 {
     const struct offset_commit at = {header->group, header->topic, .queue_id = header->queue_id};
     const struct offset_state state = machine_offset_state(broker->machine, &at);
-    if (pull->verdict <= POSITION_TRUSTED &&
-        !reset_note_pull(broker, request->channel, header, &state)) {
+    if (pull->verdict <= POSITION_TRUSTED && !reset_note_pull(broker, request, header, &state)) {
         pull->verdict = POSITION_MOVED;
         pull->target = state.offset;
     }

@@ -338,7 +338,8 @@ static void count_delivered(struct broker *broker, const struct pull *pull,
     }
     reset_note_pulled(broker, pull->to.channel_id,
                       &(struct offset_commit){name_slice(&pull->group), name_slice(&pull->topic),
-                                              pull->queue_id, .offset = found->offset_next});
+                                              pull->queue_id, .offset = found->offset_next},
+                      pull->lite && found->reset);
 }
 
 static void answer(struct broker *broker, const struct pull *pull, const struct pull_found *found,

@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/consume/consume_service.h"
+#include "broker/core/consume/replay_doubts.h"
 #include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
@@ -66,18 +67,31 @@ static bool pushes(const struct broker *broker, struct slice group)
     return members != NULL && members->consume_type != CONSUME_ACTIVELY;
 }
 
-bool reset_note_pull(struct broker *broker, const struct channel *channel,
+/* The consumer has received all messages before at->offset. */
+static void note_fetched(struct broker *broker, uint64_t channel_id, const struct offset_commit *at,
+                         const struct offset_state *state)
+{
+    if (at->offset >= i64_min(state->reset.from, state->end) &&
+        replay_doubt(broker, channel_id, at) == DOUBT_FETCHING) {
+        bool replays = state->reset.from > state->reset.to;
+        replay_doubt_set(broker, channel_id, at, replays ? DOUBT_FETCHED : DOUBT_NONE);
+    }
+}
+
+bool reset_note_pull(struct broker *broker, const struct request *request,
                      const struct pull_header *pull, const struct offset_state *state)
 {
+    const struct channel *channel = request->channel;
     const struct offset_reset *reset = &state->reset;
     if (reset->index == 0 || (state->held && pull->offset != state->offset)) {
         return true;
     }
-    const struct offset_commit at = {pull->group, pull->topic, .queue_id = pull->queue_id};
+    const struct offset_commit at = {pull->group, pull->topic, pull->queue_id,
+                                     .offset = pull->offset};
     struct since_reset *since = note_of(broker, channel->id, &at, reset);
+    bool carries = (pull->sys_flag & PULL_COMMIT_OFFSET) != 0;
     if (since->first == INT64_MAX && !since->followed) {
         // Only push consumers carry commits, and they never choose their own position.
-        bool carries = (pull->sys_flag & PULL_COMMIT_OFFSET) != 0;
         if (carries && offset_undoes(reset, pull->offset) &&
             offset_undoes(reset, pull->commit_offset)) {
             // A new one may have its own offset store, and must not be made to skip.
@@ -85,13 +99,26 @@ bool reset_note_pull(struct broker *broker, const struct channel *channel,
         }
         since->carried = carries ? pull->commit_offset : -1;
         since->end = pull->offset;
+        // It may have fetched the replay over an earlier connection.
+        if (pull->offset > state->offset && puller_of(request->command, pull->sys_flag).lite) {
+            replay_doubt_set(broker, channel->id, &at, DOUBT_FETCHING);
+        }
+    }
+    if (carries && pull->commit_offset > pull->offset && reset->from > reset->to) {
+        replay_doubt_set(broker, channel->id, &at, DOUBT_FETCHING);
+    } else {
+        note_fetched(broker, channel->id, &at, state);
     }
     since->first = i64_min(since->first, pull->offset);
     return true;
 }
 
-void reset_note_pulled(struct broker *broker, uint64_t channel_id, const struct offset_commit *next)
+void reset_note_pulled(struct broker *broker, uint64_t channel_id, const struct offset_commit *next,
+                       bool moves_lite)
 {
+    if (moves_lite) {
+        replay_doubt_set(broker, channel_id, next, DOUBT_FETCHING);
+    }
     struct since_reset *since =
         broker->consume->reset_notes.count == 0 ? NULL : note_of(broker, channel_id, next, NULL);
     if (since != NULL) {
@@ -113,6 +140,18 @@ uint64_t reset_note_commit(struct broker *broker, const struct request *request,
     struct since_reset *since = note_of(broker, channel->id, commit, reset);
     int64_t offset = commit->offset;
     bool agrees = state->held ? offset == state->offset : !offset_undoes(reset, offset);
+    enum replay_doubt doubt = replay_doubt(broker, channel->id, commit);
+    if (doubt != DOUBT_NONE && offset > reset->to && offset_undoes(reset, offset)) {
+        if (offset <= since->end && !pushes(broker, commit->group)) {
+            note_fetched(broker, channel->id, commit, state); // A paused queue is not pulled again.
+        }
+        return 0;
+    }
+    // While the C++ client fetches, it returns to its old offset whenever its cache runs empty.
+    if (doubt != DOUBT_NONE && agrees &&
+        (doubt != DOUBT_FETCHING || !pushes(broker, commit->group))) {
+        replay_doubt_set(broker, channel->id, commit, DOUBT_NONE);
+    }
     // A hung consumer holds the message at its offset, so that is never the queue's end.
     bool hangs = offset == since->carried && offset < state->end;
     bool seeks = offset == since->first && !pushes(broker, commit->group);

@@ -9,12 +9,13 @@
 
 /* Notes a pull. Returns false if its consumer has missed the reset, and must be moved to the
  * group's offset. */
-bool reset_note_pull(struct broker *broker, const struct channel *channel,
+bool reset_note_pull(struct broker *broker, const struct request *request,
                      const struct pull_header *pull, const struct offset_state *state);
 
-/* Notes that a pull was told to go on at next->offset. */
-void reset_note_pulled(struct broker *broker, uint64_t channel_id,
-                       const struct offset_commit *next);
+/* Notes that a pull was told to go on at next->offset. `moves_lite`: a reset has sent a lite pull
+ * consumer there, which keeps its old offset. */
+void reset_note_pulled(struct broker *broker, uint64_t channel_id, const struct offset_commit *next,
+                       bool moves_lite);
 
 /* Notes a commit, and returns `follows` for its struct operation_commit. */
 uint64_t reset_note_commit(struct broker *broker, const struct request *request,

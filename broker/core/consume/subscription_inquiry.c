@@ -1,12 +1,11 @@
 #include "broker/core/consume/subscription_inquiry.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/channel/request_bounds.h"
 #include "broker/core/consume/consume_service.h"
+#include "broker/core/consume/running_info_call.h"
 #include "broker/core/stats/delivered.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
-#include "common/remoting/decoding/json_shape.h"
 
 #include <stdlib.h>
 
@@ -78,16 +77,13 @@ static void learn(struct broker *broker, const struct inquiry *inquiry, struct s
     struct channel *channel = channels_find(&broker->channels, inquiry->channel_id);
     struct client_group *members =
         channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&inquiry->group));
-    if (channel == NULL || members == NULL || running_info.size > CLIENT_BODY_SIZE_MAX) {
+    if (channel == NULL || members == NULL) {
         return;
     }
-    const struct json_shape shape = json_shape_of(running_info);
     struct body body = {0};
     struct subscription_data data;
-    if (shape.values <= REQUEST_VALUES_MAX && shape.depth <= REQUEST_DEPTH_MAX &&
-        shape.members <= REQUEST_MEMBERS_MAX &&
-        running_subscription_decode(running_info, name_slice(&inquiry->topic), &body, &data) ==
-            STATUS_OK) {
+    if (running_subscription_decode(running_info, name_slice(&inquiry->topic), &body, &data) ==
+        STATUS_OK) {
         const struct subscription_offer offer = {
             data.topic,      data.expression_type,
             data.expression, data.version,
@@ -101,7 +97,7 @@ static void on_answered(struct broker *broker, void *context, enum status status
                         const struct command *answer)
 {
     struct inquiry *inquiry = context;
-    if (status == STATUS_OK && answer->code == RESPONSE_SUCCESS) {
+    if (status == STATUS_OK && running_info_is_usable(answer)) {
         learn(broker, inquiry, answer->body);
     }
     release_pulls(broker, inquiry);
@@ -123,19 +119,9 @@ static struct inquiry *begin(struct broker *broker, struct channel *channel,
         .deadline_ms = clock_monotonic_ms(broker->ports->clock) + INQUIRY_HOLD_MS,
     };
     list_init(&inquiry->pulls);
-    // The Java client requires clientId, but ignores its value.
-    struct slice client_id = slice_text("unknown");
-    LIST_FOREACH(at, &channel->memberships)
-    {
-        client_id = name_slice(&CONTAINER_OF(at, struct membership, in_channel)->client_id);
-    }
-    struct command request;
-    command_init_request(&request, REQUEST_GET_CONSUMER_RUNNING_INFO, 0);
-    command_add(&request, "consumerGroup", name_slice(&pull->group));
-    command_add(&request, "clientId", client_id);
-    command_add(&request, "jstackEnable", slice_text("false"));
     if (inquiries->count == INQUIRIES_MAX ||
-        client_call(&broker->client_calls, channel, &request, on_answered, inquiry) != STATUS_OK) {
+        running_info_call(broker, channel, name_slice(&pull->group), on_answered, inquiry) !=
+            STATUS_OK) {
         free(inquiry);
         return NULL;
     }

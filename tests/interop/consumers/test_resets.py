@@ -1,5 +1,6 @@
 """Offset resets and rewinds under running stock consumers."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -30,6 +31,13 @@ def offset(cluster, queue=0):
 def reset(cluster, target):
     cluster.cli("offset", "reset", "-g", "G", "-T", "T", "-b", "broker-a", "-q", "0",
                 "--offset", str(target))
+
+
+def running_info(cluster):
+    with cluster.connect("broker-a") as leader:
+        members = call(leader, Request.GET_CONSUMER_LIST_BY_GROUP, consumerGroup="G")
+        return call(leader, Request.GET_CONSUMER_RUNNING_INFO, consumerGroup="G",
+                    clientId=json.loads(members.body)["consumerIdList"][0]).body
 
 
 def cpp_consumer(cluster):
@@ -73,6 +81,47 @@ def test_a_reset_holds_against_a_hung_cpp_consumer(cluster, hangs_at, target):
         client("start")
         wait_for("the ends", lambda: (offset(cluster), offset(cluster, 1)) == (MESSAGES + 1, 1), 90)
         assert finished(client) == [0, *range(target, MESSAGES + 1)]
+
+
+def test_a_cpp_consumer_that_had_caught_up_dies_early_in_a_replay(cluster):
+    cluster.create_topic("T", 2)
+    send(cluster, MESSAGES)
+    with cpp_consumer(cluster) as client:
+        client("start")
+        wait_for("the end", lambda: offset(cluster) == MESSAGES, 60)
+        client("hang", 0)
+        send(cluster, 1, queue=1)
+        reset(cluster, 0)
+        await_periodic_commits(cluster)
+        assert offset(cluster) == 0
+    with cpp_consumer(cluster) as client:
+        client("start")
+        wait_for("the ends", lambda: (offset(cluster), offset(cluster, 1)) == (MESSAGES, 1), 90)
+        assert finished(client) == [0, *range(MESSAGES)]
+
+
+def test_a_lite_pull_consumer_ends_a_replay_only_when_it_has_polled_it(start_cluster):
+    if not java_built("5.5.0"):
+        pytest.skip("the Java client could not be built")
+    cluster = start_cluster()
+    cluster.create_topic("T", 2)
+    send(cluster, 30)
+    with java("5.5.0", cluster) as client:
+        def finish():
+            wait_for("message 29", lambda: "broker-a:0:29:" in client("litepoll", "L", 500), 60)
+            client("litesave", "L", "T", "broker-a:0")
+            wait_for("the end", lambda: offset(cluster) == 30, 60)
+
+        client("lite", "L", "G", "T")
+        finish()
+        reset(cluster, 5)
+        wait_for("the prefetch", lambda: b'"cachedMsgCount":25' in running_info(cluster), 60)
+        client("litesave", "L", "T", "broker-a:0")
+        # The commit is one-way. After these two requests, it has been read and applied.
+        client("liteattime", "L", "T", "broker-a:0", 0)
+        send(cluster, 1, queue=1)
+        assert offset(cluster) == 5
+        finish()
 
 
 def test_a_healthy_cpp_consumer_finishes_a_short_replay(cluster):

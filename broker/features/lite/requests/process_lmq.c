@@ -174,7 +174,8 @@ static void respond(struct broker *broker, struct lmq_pull *pull, int32_t code, 
     response.body = body;
     reset_note_pulled(broker, pull->wait.to.channel_id,
                       &(struct offset_commit){name_slice(&pull->group), name_slice(&pull->topic),
-                                              .offset = pull->next});
+                                              .offset = pull->next},
+                      pull->puller.lite && code == RESPONSE_PULL_OFFSET_MOVED);
     broker_reply(broker, &pull->wait.to, &response);
     buf_close(&numbers);
     pull_free(pull);
@@ -469,7 +470,7 @@ static enum status note_progress(struct broker *broker, const struct request *re
         return status == STATUS_NOT_FOUND ? machine_index_status(broker->machine) : status;
     }
     const struct offset_state state = lite_offset_state(&queue, &cursor);
-    pull->missed_reset = !reset_note_pull(broker, request->channel, header, &state);
+    pull->missed_reset = !reset_note_pull(broker, request, header, &state);
     if ((header->sys_flag & PULL_COMMIT_OFFSET) == 0 || request->was_held) {
         return STATUS_OK;
     }

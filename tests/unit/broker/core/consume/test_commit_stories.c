@@ -7,6 +7,8 @@
 
 enum { TEXT_SIZE = 24, PERIOD_MS = 5100, MESSAGES = 400, BATCH = 20, PIPES_MAX = 8, NONE = -1 };
 
+enum { LITE = -2 }; /* In place of a carried offset: the pull is a lite pull consumer's. */
+
 #define PUSH "CONSUME_PASSIVELY"
 #define PULL "CONSUME_ACTIVELY"
 
@@ -74,9 +76,10 @@ static struct harness_pipe *consumer(const char *type)
 /* Returns the next offset. */
 static int pull(struct harness_pipe *pipe, int offset, int carried)
 {
+    const char *flags = carried == LITE ? "20" : "4";
     harness_send(pipe, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
                  place->topic, "queueId", "0", "queueOffset", TEXT(offset), "maxMsgNums",
-                 TEXT(BATCH), "sysFlag", carried > 0 ? "5" : "4", "commitOffset",
+                 TEXT(BATCH), "sysFlag", carried > 0 ? "5" : flags, "commitOffset",
                  TEXT(carried > 0 ? carried : 0), "subscription", "*", NULL);
     struct command answer = response(pipe);
     return (int)expect_field(&answer, "nextBeginOffset");
@@ -123,6 +126,45 @@ static int64_t stored(void)
                  place->topic, "queueId", "0", NULL);
     struct command answer = response(tool);
     return expect_field(&answer, "offset");
+}
+
+/* Lets time pass. Returns the opaque of the broker's request for the running info, or NONE. */
+static int32_t question(struct harness_pipe *pipe)
+{
+    struct command command;
+    for (int ms = 0; ms < PERIOD_MS; ms += BROKER_TICK_MS) {
+        while (harness_receive(pipe, &command)) {
+            if (command.code == REQUEST_GET_CONSUMER_RUNNING_INFO) {
+                return command.opaque;
+            }
+        }
+        harness_advance(harness, BROKER_TICK_MS);
+    }
+    return NONE;
+}
+
+static void answer_with(struct harness_pipe *pipe, int32_t opaque, struct slice body)
+{
+    harness_send(pipe, 0, opaque, COMMAND_FLAG_RESPONSE, body, NULL);
+    harness_commit(harness);
+}
+
+/* The consumer reports that it holds `count` messages from `first` on, and some of other queues. */
+static void report(struct harness_pipe *pipe, int32_t opaque, int first, int count)
+{
+    const char *here = pipe->replica->broker.group->name.text;
+    struct buf body = {0};
+    buf_printf(&body, "{mqTable:{");
+    for (int i = 0; i < 4; i++) {
+        buf_printf(&body,
+                   "{brokerName:'%s',topic:'%s',queueId:%d}:"
+                   "{cachedMsgMinOffset:'%d',cachedMsgCount:%d},",
+                   i == 1 ? "other" : here, i == 2 ? "other" : place->topic, i == 3,
+                   i == 0 ? first : 0, i == 0 ? count : 1);
+    }
+    buf_printf(&body, "}}");
+    answer_with(pipe, opaque, buf_slice(&body));
+    buf_close(&body);
 }
 
 static int set_up(void **state)
@@ -184,6 +226,7 @@ STORY(a_hung_consumer_does_not_skip_a_replay)
     struct harness_pipe *hung = hung_at(150);
     reset(20);
     fetch(hung, 20, 400, 150);
+    answer_with(hung, question(hung), NO_BODY);
     tell(hung, 150);
     assert_int_equal(stored(), 20);
     tell(hung, 400);
@@ -199,8 +242,127 @@ STORY(a_healthy_consumer_ends_a_replay_with_its_former_offset)
     fetch(pipe, 0, 200, MESSAGES);
     assert_int_equal(stored(), 0);
     fetch(pipe, 200, MESSAGES, MESSAGES);
+    assert_int_equal(pull(pipe, MESSAGES, MESSAGES), MESSAGES);
+    report(pipe, question(pipe), 0, 0);
     tell(pipe, MESSAGES);
     assert_int_equal(stored(), MESSAGES);
+    assert_int_equal(question(pipe), NONE);
+}
+
+static void prefetch_replay(struct harness_pipe *pipe, int target, int carried)
+{
+    reset(target);
+    assert_int_equal(pull(pipe, MESSAGES, carried), target);
+    fetch(pipe, target, MESSAGES, carried);
+    assert_int_equal(pull(pipe, MESSAGES, carried), MESSAGES);
+}
+
+/* A consumer that had caught up, and has prefetched a replay from 20 on. */
+static struct harness_pipe *replaying(int carried)
+{
+    struct harness_pipe *pipe = consumer(carried == LITE ? PULL : PUSH);
+    tell(pipe, MESSAGES);
+    prefetch_replay(pipe, 20, carried);
+    return pipe;
+}
+
+static void expect_replay_until_it_is_finished(struct harness_pipe *pipe)
+{
+    tell(pipe, MESSAGES);
+    assert_int_equal(stored(), 20);
+    report(pipe, question(pipe), MESSAGES - 1, 1);
+    assert_int_not_equal(question(pipe), NONE); // The process is frozen, and does not respond.
+    harness_advance(harness, CLIENT_CALL_TIMEOUT_MS + BROKER_TICK_MS);
+    tell(pipe, MESSAGES);
+    assert_int_equal(stored(), 20);
+    report(pipe, question(pipe), MESSAGES, 5);
+    tell(pipe, MESSAGES);
+    assert_int_equal(stored(), MESSAGES);
+}
+
+STORY(a_push_consumer_does_not_end_a_replay_that_it_holds)
+{
+    expect_replay_until_it_is_finished(replaying(MESSAGES));
+}
+
+STORY(a_lite_pull_consumer_does_not_end_a_replay_that_it_holds)
+{
+    expect_replay_until_it_is_finished(replaying(LITE));
+}
+
+STORY(a_lite_pull_consumer_is_asked_over_its_next_connection)
+{
+    (void)replaying(LITE);
+    struct harness_pipe *pipe = consumer(PULL);
+    assert_int_equal(pull(pipe, MESSAGES, LITE), MESSAGES);
+    expect_replay_until_it_is_finished(pipe);
+}
+
+STORY(a_lite_pull_consumer_finishes_a_replay_in_a_paused_queue)
+{
+    struct harness_pipe *pipe = consumer(PULL);
+    tell(pipe, MESSAGES);
+    reset(20);
+    assert_int_equal(pull(pipe, MESSAGES, LITE), 20);
+    fetch(pipe, 20, MESSAGES, LITE);
+    expect_replay_until_it_is_finished(pipe);
+}
+
+STORY(a_cache_that_runs_empty_does_not_end_a_replay)
+{
+    struct harness_pipe *pipe = consumer(PUSH);
+    tell(pipe, MESSAGES);
+    reset(20);
+    fetch(pipe, 20, 60, MESSAGES);
+    fetch(pipe, 60, MESSAGES, 40);
+    assert_int_equal(pull(pipe, MESSAGES, MESSAGES), MESSAGES);
+    assert_int_equal(stored(), 40);
+}
+
+STORY(a_consumer_that_commits_within_its_replay_is_not_asked)
+{
+    struct harness_pipe *pipe = replaying(MESSAGES);
+    tell(pipe, 40);
+    assert_int_equal(question(pipe), NONE);
+    tell(pipe, MESSAGES);
+    assert_int_equal(stored(), MESSAGES);
+}
+
+STORY(a_consumer_that_starts_after_the_reset_is_not_asked)
+{
+    struct harness_pipe *pipe = consumer(PULL);
+    tell(pipe, MESSAGES);
+    reset(20);
+    fetch(pipe, 20, MESSAGES, LITE);
+    tell(pipe, MESSAGES);
+    assert_int_equal(stored(), MESSAGES);
+    assert_int_equal(question(pipe), NONE);
+}
+
+STORY(a_client_that_cannot_report_is_believed)
+{
+    const char *const bodies[] = {"{}", "{]", "{mqTable:{x:{cachedMsgCount:1}}}", NULL};
+    for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
+        struct harness_pipe *pipe = replaying(MESSAGES);
+        int32_t opaque = question(pipe);
+        if (bodies[i] != NULL) {
+            answer_with(pipe, opaque, slice_text(bodies[i]));
+        } else {
+            harness_advance(harness, CLIENT_CALL_TIMEOUT_MS + BROKER_TICK_MS);
+        }
+        tell(pipe, MESSAGES);
+        assert_int_equal(stored(), MESSAGES);
+    }
+}
+
+STORY(a_report_says_nothing_about_a_later_replay)
+{
+    struct harness_pipe *pipe = replaying(MESSAGES);
+    int32_t opaque = question(pipe);
+    prefetch_replay(pipe, 40, MESSAGES);
+    report(pipe, opaque, 0, 0);
+    tell(pipe, MESSAGES);
+    assert_int_equal(stored(), 40);
 }
 
 STORY(a_pull_consumer_commits_its_replay_over_another_connection)
@@ -398,6 +560,15 @@ int main(void)
         EVERYWHERE(a_hung_consumer_does_not_skip_a_replay),
         EVERYWHERE(a_healthy_consumer_ends_a_replay_with_its_former_offset),
         EVERYWHERE(a_pull_consumer_commits_its_replay_over_another_connection),
+        EVERYWHERE(a_push_consumer_does_not_end_a_replay_that_it_holds),
+        EVERYWHERE(a_lite_pull_consumer_does_not_end_a_replay_that_it_holds),
+        EVERYWHERE(a_lite_pull_consumer_is_asked_over_its_next_connection),
+        EVERYWHERE(a_lite_pull_consumer_finishes_a_replay_in_a_paused_queue),
+        EVERYWHERE(a_cache_that_runs_empty_does_not_end_a_replay),
+        EVERYWHERE(a_consumer_that_commits_within_its_replay_is_not_asked),
+        EVERYWHERE(a_consumer_that_starts_after_the_reset_is_not_asked),
+        EVERYWHERE(a_client_that_cannot_report_is_believed),
+        EVERYWHERE(a_report_says_nothing_about_a_later_replay),
         EVERYWHERE(a_corrected_reset_holds_too),
         EVERYWHERE(a_replay_that_was_extended_holds_to_its_end),
         EVERYWHERE(a_former_owner_is_ignored_after_its_successor_has_followed),
