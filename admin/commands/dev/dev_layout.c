@@ -95,6 +95,7 @@ static void put_node_settings(const struct dev_options *options, int node, struc
     // nearly full for other reasons.
     buf_printf(out, "-sportStep=%d%c-scleanFileForciblyEnable=false%c", GROUP_PORT_STEP, 0, 0);
     buf_printf(out, "-smetadataPortOffset=%d%c", METADATA_PORT_OFFSET, 0);
+    buf_printf(out, "-sinitialUnfinishedReservedTimeMs=30d%c", 0);
     buf_printf(out, "-sgrpcServerPort=%d%c", dev_grpc_port(options, node), 0);
     if (options->config != NULL) {
         buf_printf(out, "--config=%s%c", options->config, 0);

@@ -238,6 +238,9 @@
         "unfinishedDiskRatio", CONFIG_PERCENT, "10", 1, 50,                                        \
         "Share of the disk for what retention spares, in percent. A node's broker groups get "     \
         "equal parts of it.")                                                                      \
+    KEY("initialUnfinishedReservedTimeMs", CONFIG_KEPT_MS, "0", 0, 100LL * 365 * 24 * HOUR_MS,     \
+        "A cluster's very first start stores this as its run-time unfinishedReservedTimeMs, "      \
+        "unless the file sets that. 0: it stores nothing.")                                        \
     LIVE(LOCAL_RESERVED_MS, LIVE_SETTINGS, RELOADS, uint64_t, local_retention_ms,                  \
         "localReservedTimeMs", CONFIG_MS, "0", 0, 100LL * 365 * 24 * HOUR_MS,                      \
         "Age from which messages are kept only in the archive. It needs archiveUrl. 0: no limit.") \
