@@ -2,6 +2,7 @@
  *
  * Asked of the leader: a consumer that takes a queue over must see the last commit.
  * Source: ConsumerManageProcessor, AdminBrokerProcessor. */
+#include "broker/core/backlogs/backlogs.h"
 #include "broker/core/broker.h"
 #include "broker/core/config/settings_addresses.h"
 #include "broker/core/consume/processors.h"
@@ -119,9 +120,10 @@ enum status process_query_offset(struct broker *broker, struct request *request)
         tell(broker, request, &place, 0);
         return STATUS_OK;
     }
-    // The topic has expanded under this group, so all that is here is unread.
+    // The topic has expanded under this group, or it was away, so all that is here is unread.
     if (status == STATUS_OK && zero && queue != NULL &&
-        machine_reader_precedes(broker->machine, place.group, queue->topic)) {
+        (machine_reader_precedes(broker->machine, place.group, queue->topic) ||
+         backlogs_spared_for(broker, place.group, queue))) {
         tell(broker, request, &place, queue->offset_first);
         return STATUS_OK;
     }

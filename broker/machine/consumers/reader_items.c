@@ -137,16 +137,22 @@ void machine_readers_visit(const struct machine *machine, offset_visit *visit, v
     }
 }
 
-bool machine_reader_precedes(const struct machine *machine, struct slice group,
-                             const struct topic *topic)
+uint64_t machine_reader_since_ms(const struct machine *machine, struct slice group,
+                                 const struct topic *topic)
 {
     struct key key = key_offsets(group, name_slice(&topic->name));
     key.bytes[0] = ITEM_READER;
     const struct item *reader = machine_item_find(machine, key_slice(&key));
+    return reader != NULL && reader->present ? reader->stamp : UINT64_MAX;
+}
+
+bool machine_reader_precedes(const struct machine *machine, struct slice group,
+                             const struct topic *topic)
+{
     const struct item_key life = life_key(ITEM_TOPIC, name_slice(&topic->name));
     const struct item *birth = machine_item_find(machine, item_key_slice(&life));
     // If both the reader and the topic predate feature level 4, their order is unknown. The reader
     // then counts as the earlier one, because skipping the topic's messages would lose them.
-    return reader != NULL && reader->present && birth != NULL &&
-           reader->stamp < (birth->stamp == STAMP_WEAK ? STAMP_OLD_MAX : birth->stamp);
+    return birth != NULL && machine_reader_since_ms(machine, group, topic) <
+                                (birth->stamp == STAMP_WEAK ? STAMP_OLD_MAX : birth->stamp);
 }

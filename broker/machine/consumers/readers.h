@@ -13,4 +13,8 @@ void machine_readers_visit(const struct machine *machine, offset_visit *visit, v
 bool machine_reader_precedes(const struct machine *machine, struct slice group,
                              const struct topic *topic);
 
+/* The log time from which the consumer group is known to read the topic; UINT64_MAX: it is not. */
+uint64_t machine_reader_since_ms(const struct machine *machine, struct slice group,
+                                 const struct topic *topic);
+
 #endif

@@ -192,6 +192,26 @@ static void popped_messages_are_unfinished(void **state)
     assert_int_equal(lost(WORK_MESSAGES, "G", "T", LOSS_BY_SPARE_TIME), 3);
 }
 
+static void a_group_begins_at_what_was_spared_in_a_queue_without_its_offset(void **state)
+{
+    (void)state;
+    harness_send(scene.client, 15, 1, 0, NO_BODY, "consumerGroup", "G", "topic", "T", "queueId",
+                 "1", "commitOffset", "0", NULL);
+    scene_response(0);
+    scene_advance(1000);
+    scene_send("T", "", "one");
+    scene_grow(20); // Over a shorter stretch of the log, any group begins at 0.
+    scene_send("T", "", "two");
+    age(HOUR_MS);
+    harness_send(scene.client, 14, 1, 0, NO_BODY, "consumerGroup", "G", "topic", "T", "queueId",
+                 "0", NULL);
+    struct command response = scene_response(0);
+    assert_int_equal(expect_field(&response, "offset"), 0);
+    harness_send(scene.client, 14, 1, 0, NO_BODY, "consumerGroup", "New", "topic", "T", "queueId",
+                 "0", NULL);
+    scene_response(22);
+}
+
 static void dead_letters_and_retries_need_no_offset(void **state)
 {
     (void)state;
@@ -436,6 +456,7 @@ int main(void)
         ON(so_does_a_log_that_only_its_size_limits),
         ON(a_full_disk_spares_a_small_backlog),
         ON(popped_messages_are_unfinished),
+        ON(a_group_begins_at_what_was_spared_in_a_queue_without_its_offset),
         ON(dead_letters_and_retries_need_no_offset),
         ON(the_offset_in_an_lmq_counts),
         ON(an_expired_transaction_can_still_be_committed),
