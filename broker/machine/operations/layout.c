@@ -88,13 +88,14 @@ static uint32_t field_count(const struct field *fields)
 
 static uint32_t key_count(const struct field *fields, uint32_t count, const uint8_t *body)
 {
-    if (count == 0 || !fields[count - 1].optional) {
-        return count;
+    for (; count > 0 && fields[count - 1].optional; count--) {
+        const struct field *last = &fields[count - 1];
+        if (last->kind == FIELD_VARIANT ? variant_get(last, body).rule != RULE_NONE
+                                        : integer_get(last, body) != 0) {
+            break;
+        }
     }
-    const struct field *last = &fields[count - 1];
-    bool zero = last->kind == FIELD_VARIANT ? variant_get(last, body).rule == RULE_NONE
-                                            : integer_get(last, body) == 0;
-    return count - zero;
+    return count;
 }
 
 // The recursion is bounded, because the table of operations, not the input, sets the nesting.

@@ -32,7 +32,7 @@ struct field {
     /* In a packed body: the number of bytes of an integer, or of a text's size prefix. A text of
      * width 0 takes the rest of the body. */
     uint8_t width;
-    bool optional; /* The field is left out if it is zero. Only for the last field of a map. */
+    bool optional; /* Left out if it and all later fields are zero. Only at the end of a map. */
     bool shown; /* The field holds the position of the message that the operation makes visible. */
     /* `min` and `max` bound the value. If both are 0, an integer may have any value of its type. */
     uint64_t min;

@@ -22,7 +22,7 @@ static void check_fields(const struct layout *layout, enum form form, const stru
     {
         bool last = field[1].kind == FIELD_END;
         assert_true(field->at + field->size <= layout->size);
-        assert_true(last || !field->optional);
+        assert_true(last || !field->optional || field[1].optional);
         if (field->kind == FIELD_UNSIGNED || field->kind == FIELD_SIGNED) {
             assert_true(field->size <= 1 || field->size == 4 || field->size == 8);
             // A packed integer holds every value that the field may have.
