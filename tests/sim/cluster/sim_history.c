@@ -3,6 +3,7 @@
 #include "broker/features/tiering/requests/history_walk.h"
 #include "broker/features/tiering/state/packs.h"
 #include "broker/machine/operations/operation_handlers.h"
+#include "common/base/min_max.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/message.h"
@@ -76,7 +77,14 @@ void sim_client_change_history(struct sim_client *client)
 
 /* ---- The ledger ---- */
 
-enum change_kind { CHANGE_END, CHANGE_PACKED, CHANGE_DISCARDED, CHANGE_HORIZON };
+enum change_kind {
+    CHANGE_END,
+    CHANGE_PACKED,
+    CHANGE_SPARED,
+    CHANGE_DISCARDED,
+    CHANGE_EVICTED,
+    CHANGE_HORIZON
+};
 
 struct change {
     enum change_kind kind;
@@ -84,6 +92,8 @@ struct change {
     int32_t queue_id;
     uint64_t first;
     uint64_t end;
+    uint64_t horizon; /* Of a SPARE. */
+    enum loss_rule rule;
 };
 
 static struct {
@@ -107,20 +117,25 @@ static void note_changes(const struct machine *machine, const struct operation *
     const struct operation_history *history = &operation->history;
     struct slice data = history->data;
     struct pack_run run;
-    if (operation->type == OPERATION_PACK && history->replaces_runs == 0) {
+    bool spares = operation->type == OPERATION_SPARE;
+    bool evicts = operation->type == OPERATION_EVICT;
+    if (spares || (operation->type == OPERATION_PACK && history->replaces_runs == 0)) {
         for (size_t at = PACK_ENCODED_SIZE; at < data.size; at += PACK_RUN_SIZE) {
             ASSERT(pack_run_decode(data.data + at, &run));
             note(machine_topic_by_id(machine, run.topic_id),
-                 (struct change){CHANGE_PACKED, .queue_id = run.queue_id,
-                                 .first = (uint64_t)run.first,
-                                 .end = (uint64_t)pack_run_end(&run)});
+                 (struct change){spares ? CHANGE_SPARED : CHANGE_PACKED, .queue_id = run.queue_id,
+                                 .first = (uint64_t)run.first, .end = (uint64_t)pack_run_end(&run),
+                                 .horizon = history->horizon,
+                                 .rule = (enum loss_rule)history->rule});
         }
-    } else if (operation->type == OPERATION_DISCARD) {
+    } else if (evicts || operation->type == OPERATION_DISCARD) {
         const struct topic *topic = machine_topic_by_id(machine, history->id);
-        for (size_t at = 0; at < data.size; at += DISCARD_ITEM_SIZE) {
+        for (size_t at = 0; at < data.size; at += evicts ? EVICT_ITEM_SIZE : DISCARD_ITEM_SIZE) {
             note(topic,
-                 (struct change){CHANGE_DISCARDED, .queue_id = (int32_t)le32_get(data.data + at),
-                                 .end = le64_get(data.data + at + 4)});
+                 (struct change){evicts ? CHANGE_EVICTED : CHANGE_DISCARDED,
+                                 .queue_id = (int32_t)le32_get(data.data + at),
+                                 .end = le64_get(data.data + at + 4),
+                                 .rule = evicts ? data.data[at + DISCARD_ITEM_SIZE] : NO_LOSS});
         }
         note(topic, (struct change){CHANGE_HORIZON, .end = history->horizon});
     }
@@ -188,6 +203,28 @@ static void note_deleted(const struct ledger_group *group, struct ledger_queue *
     }
 }
 
+static void delete_front(struct ledger_group *group, struct ledger_queue *queue, size_t end)
+{
+    if (end > queue->first) {
+        ledger_counts()->discarded += end - queue->first;
+        note_deleted(group, queue, queue->first, end);
+        queue->first = end;
+        ledger_pops_cut(group);
+    }
+}
+
+static bool has_packs(const struct ledger_group *group, const struct name *topic)
+{
+    MAP_FOREACH(node, &group->queues)
+    {
+        const struct ledger_queue *queue = CONTAINER_OF(node, struct ledger_queue, by_key);
+        if (queue->packed > queue->first && strcmp(queue->topic.text, topic->text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void take_change(struct ledger_group *group, const struct change *change)
 {
     struct ledger_queue *queue =
@@ -203,16 +240,26 @@ static void take_change(struct ledger_group *group, const struct change *change)
         sim_violation("history", "%s/%d of %s has no offset %" PRIu64, change->topic.text,
                       change->queue_id, group->name.text, change->end);
     }
+    if (change->kind == CHANGE_DISCARDED || change->kind == CHANGE_EVICTED) {
+        delete_front(group, queue, change->end);
+        return;
+    }
+    if (change->kind == CHANGE_SPARED && queue->packed <= queue->first) {
+        if (!has_packs(group, &queue->topic)) {
+            raise_horizon(group, &queue->topic,
+                          u64_min(change->horizon, queue->items[change->first].position));
+        }
+        delete_front(group, queue, change->first);
+    }
     size_t packed = queue->packed > queue->first ? queue->packed : queue->first;
-    if (change->kind == CHANGE_DISCARDED && change->end > queue->first) {
-        ledger_counts()->discarded += change->end - queue->first;
-        note_deleted(group, queue, queue->first, change->end);
-        queue->first = change->end;
-        ledger_pops_cut(group);
-    } else if (change->kind == CHANGE_PACKED && change->end > packed &&
-               (change->first == packed || (change->first < packed && packed == queue->first))) {
+    if (change->end > packed &&
+        (change->first == packed || (change->first < packed && packed == queue->first))) {
         ledger_counts()->packed += change->end - packed;
         queue->packed = change->end;
+        for (size_t at = packed; change->kind == CHANGE_SPARED && at < change->end; at++) {
+            queue->items[at].spared = true;
+            ledger_counts()->spared++;
+        }
     }
 }
 

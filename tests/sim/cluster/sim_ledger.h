@@ -99,6 +99,7 @@ struct ledger_item {
     uint32_t body_crc;
     uint64_t logged_ms;
     bool lost;           /* A CUT has deleted it. Above the queue's first message, that is a gap. */
+    bool spared;         /* A SPARE has packed it. */
     bool deleted_unread; /* The offset of LEDGER_READERS had not passed it when it was deleted. */
 };
 
@@ -216,8 +217,9 @@ struct ledger_counts {
     uint64_t parked_fired;
     uint64_t pins_moved;
     uint64_t early_cuts;
-    uint64_t packed; /* Messages, as the next three. */
+    uint64_t packed; /* Messages, as the next four. */
     uint64_t discarded;
+    uint64_t spared;
     uint64_t lost_to_gaps;
     uint64_t seen_in_history;
     uint64_t duplicates; /* Plain messages that a client's retry stored again. */

@@ -201,6 +201,7 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("delayed messages parked", r->ledger.parked)                                                 \
     X("parked messages fired", r->ledger.parked_fired)                                             \
     X("messages packed", r->ledger.packed)                                                         \
+    X("messages spared", r->ledger.spared)                                                         \
     X("messages discarded", r->ledger.discarded)                                                   \
     X("messages lost to gaps", r->ledger.lost_to_gaps)                                             \
     X("messages read from history", r->ledger.seen_in_history)                                     \

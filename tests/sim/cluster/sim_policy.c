@@ -1,5 +1,5 @@
-/* The ledger shows that only CUT and DISCARD delete messages; here each must be justified at the
- * moment it is proposed. */
+/* The ledger shows that only CUT, SPARE, DISCARD and EVICT delete messages; here each must be
+ * justified at the moment it is proposed. */
 #include "tests/sim/cluster/sim_policy.h"
 
 #include "broker/features/backup/state/backup_state.h"
@@ -151,26 +151,32 @@ static const struct ledger_queue *model_of(const struct broker *broker, const st
                                    name_slice(&topic->name), queue_id);
 }
 
-enum status __wrap_history_propose(struct broker *broker, enum operation_type type,
-                                   const struct operation_history *operation,
-                                   const struct waiter *waiter)
+/* A CUT was entitled to delete it, and has been judged. */
+static bool was_trimmed(const struct broker *broker, const struct ledger_item *item)
+{
+    return item->lost ||
+           (item->spared && item->position < machine_cut_done(broker->machine).position);
+}
+
+static void check_expiry(const struct broker *broker, const struct operation_history *operation,
+                         size_t item_size)
 {
     const struct topic *topic = machine_topic_by_id(broker->machine, operation->id);
     struct slice data = operation->data;
-    for (size_t at = 0;
-         type == OPERATION_DISCARD && operation->topic_changed_index != 0 && at < data.size;
-         at += DISCARD_ITEM_SIZE) {
-        const struct ledger_queue *queue =
-            model_of(broker, topic, (int32_t)le32_get(data.data + at));
-        const struct ledger_item *last =
-            queue == NULL ? NULL : &queue->items[le64_get(data.data + at + 4) - 1];
-        if (last != NULL && !last->lost &&
-            !has_aged(broker, last->logged_ms, kept_ms_of(broker, topic))) {
+    for (size_t at = 0; at < data.size; at += item_size) {
+        int32_t id = (int32_t)le32_get(data.data + at);
+        const struct ledger_queue *queue = model_of(broker, topic, id);
+        int64_t first = queue == NULL ? INT64_MAX : topic->queues[id].offset_first;
+        int64_t last = (int64_t)le64_get(data.data + at + 4) - 1;
+        while (last >= first && was_trimmed(broker, &queue->items[last])) {
+            last--;
+        }
+        if (last >= first &&
+            !has_aged(broker, queue->items[last].logged_ms, kept_ms_of(broker, topic))) {
             sim_violation(PROMISE, "the message at %" PRIu64 " of %s is discarded before its time",
-                          last->position, broker->group->name.text);
+                          queue->items[last].position, broker->group->name.text);
         }
     }
-    return __real_history_propose(broker, type, operation, waiter);
 }
 
 static bool is_beyond_size(uint64_t number)
@@ -198,10 +204,17 @@ static bool loses(const struct queue *queue, uint64_t number)
     return false;
 }
 
+static bool may_lose(const struct topic *topic, uint64_t number)
+{
+    uint64_t default_ms = deciding->settings->retention_ms;
+    uint64_t kept_ms = kept_ms_of(deciding, topic);
+    bool outlives = kept_ms == RESERVE_UNLIMITED || (default_ms != 0 && kept_ms > default_ms);
+    return is_old_by(number, kept_ms) || (!outlives && !has_archive() && is_beyond_size(number));
+}
+
 /* May the segment go though no disk is full? */
 static bool is_due(uint64_t number)
 {
-    uint64_t default_ms = deciding->settings->retention_ms;
     if (machine_feature_level(deciding->machine) < FEATURE_LEVEL_3) {
         return is_old(number) || is_beyond_size(number);
     }
@@ -211,12 +224,9 @@ static bool is_due(uint64_t number)
     MAP_FOREACH(node, machine_topics(deciding->machine))
     {
         const struct topic *topic = CONTAINER_OF(node, struct topic, node);
-        uint64_t kept_ms = kept_ms_of(deciding, topic);
-        bool outlives = kept_ms == RESERVE_UNLIMITED || (default_ms != 0 && kept_ms > default_ms);
         discards |= topic_horizon(topic) > number * SEGMENT_SIZE;
         for (uint32_t i = 0; due && i < topic->queue_count; i++) {
-            due = !loses(&topic->queues[i], number) || is_old_by(number, kept_ms) ||
-                  (!outlives && !has_archive() && is_beyond_size(number));
+            due = !loses(&topic->queues[i], number) || may_lose(topic, number);
         }
     }
     return due && (has_archive() || discards || is_old(number) || is_beyond_size(number));
@@ -290,4 +300,43 @@ void __wrap_entry_put(struct buf *entry, enum operation_type type, const void *b
         check_cut(body);
     }
     __real_entry_put(entry, type, body);
+}
+
+/* A SPARE may delete only what a CUT could. */
+static void check_spare(struct slice data)
+{
+    const struct queue *previous = NULL;
+    struct pack_run run;
+    for (size_t at = PACK_ENCODED_SIZE; at < data.size; at += PACK_RUN_SIZE) {
+        ASSERT(pack_run_decode(data.data + at, &run));
+        const struct topic *topic = machine_topic_by_id(deciding->machine, run.topic_id);
+        const struct ledger_queue *model =
+            topic == NULL ? NULL : model_of(deciding, topic, run.queue_id);
+        if (model == NULL || previous == &topic->queues[run.queue_id]) {
+            continue;
+        }
+        previous = &topic->queues[run.queue_id];
+        if (run.first > queue_packed_end(previous) &&
+            !may_lose(topic, model->items[run.first - 1].position / SEGMENT_SIZE) &&
+            !majority_was_full()) {
+            sim_violation(PROMISE, "a SPARE deletes the front of %s/%d of %s before its time",
+                          topic->name.text, run.queue_id, deciding->group->name.text);
+        }
+    }
+}
+
+enum status __wrap_history_propose(struct broker *broker, enum operation_type type,
+                                   const struct operation_history *operation,
+                                   const struct waiter *waiter)
+{
+    if (type == OPERATION_EVICT) {
+        check_expiry(broker, operation, EVICT_ITEM_SIZE);
+    } else if (type == OPERATION_DISCARD && operation->topic_changed_index != 0) {
+        check_expiry(broker, operation, DISCARD_ITEM_SIZE);
+    } else if (type == OPERATION_SPARE) {
+        deciding = broker;
+        check_spare(operation->data);
+        deciding = NULL;
+    }
+    return __real_history_propose(broker, type, operation, waiter);
 }
