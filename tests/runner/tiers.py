@@ -32,6 +32,7 @@ SEEDS = {
         "sim/cluster_large": "large",
         # Few mixed seeds have these scripts, or write enough for history.
         "sim/cluster_history": "history",
+        "sim/cluster_unfinished": "unfinished",
         "sim/cluster_lineages": "lineages",
         "sim/cluster_names": "names",
         "sim/cluster_correct": "correct",
@@ -48,6 +49,7 @@ SEEDS = {
         "sim/cluster_settling_more": "settling --first 43 --count 420",
         "sim/cluster_unlogged_more": "unlogged --first 21 --count 200",
         "sim/cluster_stops_more": "stops --first 21 --count 200",
+        "sim/cluster_unfinished_more": "unfinished --first 17 --count 60",
         # Their chaos lasts longer than that of mixed seeds.
         "sim/cluster_operations": "operations",
         "sim/cluster_mirror": "mirror",

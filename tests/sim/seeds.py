@@ -18,6 +18,7 @@
     seeds.py stops BINARY [--count N] [--first N]      orderly stops under one-way requests
     seeds.py correct BINARY [--count N] [--first N]  applications that make no mistake
     seeds.py history BINARY [--count N] [--first N]  retention by topic, purges and tiering
+    seeds.py unfinished BINARY [--count N] [--first N]  consumers that outstay the retention
     seeds.py archive BINARY [--count N] [--first N]  clusters with an archive
     seeds.py long BINARY [--years Y] [--transactions N] [--faults N]
                                                     until all of these are reached
@@ -107,13 +108,16 @@ LEAST_OF_ARCHIVES = ["nodes killed", "objects removed", "object store faults", "
                      "restores after an expiry"]
 LEAST_OF_HISTORY = ["messages packed", "messages discarded", "messages read from history",
                     "segments cut", "nodes killed"]
+LEAST_OF_SPARING = ["messages spared", "spared and finished", "nodes killed"]
+LEAST_OF_LOSSES = ["expired halves relocated", "lost by age", "lost by spare time",
+                   "lost by spare space", "lost retries", "lost dead letters"]
 # A sample of 400 mixed seeds must have all of these, except the rare ones.
 LEAST_OF_MIXED = list(dict.fromkeys(
     LEAST_AT_ALL + LEAST_OF_OPERATIONS + LEAST_OF_LINEAGES + LEAST_OF_NAMES + LEAST_OF_MIRRORS +
     LEAST_OF_ARCHIVES + LEAST_OF_HISTORY + LEAST_OF_CORRECT +
     ["messages read from LMQs", "messages with a priority", "groups upgraded",
      "idempotency keys repeated", "excused: no grace", "denials by another service",
-     "sends given up at frozen nodes",
+     "sends given up at frozen nodes", "seeds with --sparing",
      "seeds with --level-1", "seeds with --level-2", "seeds with --level-3",
      "seeds with --level-4", "seeds with --level-5", "seeds with --level-6"]))
 # At most four in a hundred mixed seeds have one of these, so it takes 3,000 to be sure.
@@ -291,6 +295,12 @@ def history(options):
             run_kind(options, ["--history", "--archive"], 8, LEAST_OF_HISTORY))
 
 
+def unfinished(options):
+    return (run_kind(options, ["--unfinished"], 16, LEAST_OF_SPARING + LEAST_OF_LOSSES) or
+            run_kind(options, ["--unfinished", "--archive"], 4, LEAST_OF_SPARING) or
+            run_kind(options, ["--unfinished", "--history"], 4, LEAST_OF_SPARING))
+
+
 def archive(options):
     return run_kind(options, ["--archive"], 40, LEAST_OF_ARCHIVES)
 
@@ -353,7 +363,7 @@ def main():
              "operations": operations, "large": large,
              "mirror": mirror, "archive": archive, "history": history, "lineages": lineages,
              "names": names, "settling": settling, "unlogged": unlogged, "stops": stops,
-             "resets": resets,
+             "resets": resets, "unfinished": unfinished,
              "correct": correct, "long": long_run}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)

@@ -17,6 +17,7 @@
 #include "tests/sim/cluster/sim_lmq.h"
 #include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_nodes.h"
+#include "tests/sim/cluster/sim_sparing.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -106,6 +107,10 @@ static bool group_at_rest(size_t group, const char **why)
                            ? ledger_pop_left(ledger, slice_text(SIM_POPPERS), slice_text("plain"))
                            : NULL;
     left = left != NULL ? left : ledger_lite_left(ledger);
+    left = left != NULL
+               ? left
+               : sim_sparing_left(ledger,
+                                  sim_node_broker((size_t)sim_group_leader(group), group)->machine);
     if (left != NULL) {
         *why = left;
         return false;
@@ -207,6 +212,7 @@ static void compare(const struct ledger_group *group, const char *who, struct ma
         sim_violation("popped", "%" PRIu64 " wait on %s of %s, %zu by the log",
                       machine_popped_total(machine), who, group->name.text, group->popped.count);
     }
+    ledger_work_compare(group, who, machine);
     struct machine_cut cut = machine_cut_done(machine);
     if (cut.position != group->cut_position || cut.log_first != group->log_first) {
         sim_violation("retention",

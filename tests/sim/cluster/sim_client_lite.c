@@ -5,6 +5,7 @@
 #include "common/remoting/extension.h"
 #include "common/remoting/message.h"
 #include "common/remoting/properties.h"
+#include "tests/sim/cluster/sim_absence.h"
 #include "tests/sim/cluster/sim_client.h"
 #include "tests/sim/cluster/sim_lite.h"
 #include "tests/sim/cluster/sim_nodes.h"
@@ -192,6 +193,9 @@ void sim_client_lite(struct sim_client *client)
     if (sim_hushed() && strcmp(client->host->name, "lite-1") != 0) {
         return;
     }
+    if (sim_absence_lasts(client->plan) && (step >= 4 || sim_hushed())) {
+        return;
+    }
     if ((client->prepared >> broker & 1) == 0) {
         bool done = prepare(&call);
         client->prepared |= (uint32_t)done << broker;
@@ -199,6 +203,8 @@ void sim_client_lite(struct sim_client *client)
         subscribe_to_all(&call);
         receive(&call);
     } else {
-        (step < 2 ? send_one : step < 4 ? change_subscriptions : receive)(&call);
+        (step < 2 || sim_absence_lasts(client->plan) ? send_one
+         : step < 4                                  ? change_subscriptions
+                                                     : receive)(&call);
     }
 }

@@ -4,6 +4,7 @@
 #include "common/base/name.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/message.h"
+#include "tests/sim/cluster/sim_absence.h"
 #include "tests/sim/cluster/sim_bank.h"
 #include "tests/sim/cluster/sim_careless.h"
 #include "tests/sim/cluster/sim_client.h"
@@ -44,7 +45,9 @@ static size_t fill(const struct sim_client *client, enum ledger_kind kind, uint6
                    char body[MESSAGE_BODY_MAX])
 {
     size_t most = client->plan->body_max - LEDGER_TAG_SIZE;
-    size_t size = LEDGER_TAG_SIZE + sim_draw(SIM_LOAD, sim_one_in(SIM_LOAD, 4) ? most : 40);
+    size_t size =
+        LEDGER_TAG_SIZE +
+        sim_draw(SIM_LOAD, sim_one_in(SIM_LOAD, client->plan->unfinished ? 2 : 4) ? most : 40);
     ledger_tag(kind, id, body);
     memset(body + LEDGER_TAG_SIZE, 'a' + (int)(id % 26), size - LEDGER_TAG_SIZE);
     return size;
@@ -297,6 +300,7 @@ void sim_client_send_plain(struct sim_client *client)
     if (client->plan->recognises && sim_one_in(SIM_LOAD, 8)) {
         change_window(client);
     }
+    sim_absence_forget(client);
     if (client->plan->history) {
         sim_client_change_history(client);
     }
@@ -513,7 +517,9 @@ static enum raftmq_consumed on_message(void *context, const struct raftmq_receiv
     client->counts->received++;
     ledger_seen(group_named(message->broker), client->host->name, queue_topic(message),
                 message->queue_id, message->queue_offset, body);
-    if (!sim_hushed() && !client->plan->correct && sim_one_in(SIM_LOAD, 15)) {
+    if (client->plan->unfinished
+            ? sim_absence_fails(message)
+            : !sim_hushed() && !client->plan->correct && sim_one_in(SIM_LOAD, 15)) {
         return RAFTMQ_CONSUME_LATER; // What is sent back and lost never arrives.
     }
     if (ledger_tag_read(body, &id) == LEDGER_BANK) {
@@ -541,6 +547,8 @@ void sim_client_consume(struct sim_client *client)
         .context = client,
         .from = RAFTMQ_FROM_FIRST,
         .redeliver_ms = 200,
+        .retries_max = client->plan->unfinished ? 1 : 0,
+        .retry_level = client->plan->unfinished ? 1 : 0,
     };
     if (raftmq_consumer_new(client->raftmq, &options, &client->consumer, &error) != RAFTMQ_OK) {
         sim_violation("client", "%s cannot consume: %s", client->host->name, error.remark);

@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/sim_clients.h"
 
 #include "common/remoting/codes.h"
+#include "tests/sim/cluster/sim_absence.h"
 #include "tests/sim/cluster/sim_agent.h"
 #include "tests/sim/cluster/sim_careless.h"
 #include "tests/sim/cluster/sim_client.h"
@@ -21,6 +22,7 @@ static struct {
     struct sim_client clients[SIM_CLIENTS_MAX];
     size_t count;
     struct sim_client_counts counts;
+    struct sim_event leave;
     bool hush;
     bool stop;
 } all;
@@ -45,10 +47,30 @@ static void add(enum sim_client_kind kind, uint32_t count)
     }
 }
 
+static bool is_away(const struct sim_client *client)
+{
+    return (client->kind == SIM_CLIENT_CONSUMER || client->kind == SIM_CLIENT_POPPER) &&
+           sim_absence_lasts(all.plan);
+}
+
+static void leave(struct sim_event *event)
+{
+    (void)event;
+    for (size_t i = 0; i < all.count; i++) {
+        if (is_away(&all.clients[i]) && all.clients[i].host->process != NULL) {
+            sim_process_kill(all.clients[i].host->process, SIM_KILL);
+        }
+    }
+}
+
 void sim_clients_open(const struct sim_plan *plan)
 {
     memset(&all, 0, sizeof all);
     all.plan = plan;
+    if (plan->unfinished) {
+        all.leave.run = leave;
+        sim_event_set(&all.leave, plan->leave_us);
+    }
     add(SIM_CLIENT_PLAIN, plan->plain_clients);
     add(SIM_CLIENT_BANK, plan->bank_clients);
     add(SIM_CLIENT_RACE, plan->race_clients);
@@ -214,7 +236,9 @@ static void on_death(void *context, enum sim_death death)
 static void start(struct sim_event *event)
 {
     struct sim_client *client = CONTAINER_OF(event, struct sim_client, restart);
-    if (client->host->process == NULL && !all.stop) {
+    if (is_away(client)) {
+        sim_event_set(event, all.plan->return_us);
+    } else if (client->host->process == NULL && !all.stop) {
         sim_process_start(client->host, client_main, client, on_death, client);
     }
 }

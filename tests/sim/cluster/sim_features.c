@@ -49,6 +49,9 @@ static const struct {
     {SIM_WITH(CORRECT), SCRIPTED | SIM_WITH(CARELESS), "these have other applications"},
     {SIM_WITH(CORRECT), SIM_WITH(OPERATIONS) | SIM_WITH(HISTORY),
      "correct applications run without an operator, and retention deletes nothing"},
+    {SIM_WITH(UNFINISHED), SCRIPTED | SIM_WITH(CORRECT) | SIM_WITH(GLACIAL),
+     "absences need ordinary consumers, retention and the usual time scale"},
+    {SIM_WITH(UNFINISHED), SIM_WITH(OPERATIONS), "a forgotten group holds up a retirement"},
     {SIM_WITH(GLACIAL), SIM_WITH(AGENTS), "an agent has no slow time scale"},
     {SIM_WITH(OPERATIONS), SIM_WITH(LMQS), "unread LMQs may hold up a retirement"},
     {SIM_WITH(OPERATIONS), SIM_WITH(IDEMPOTENT), "a home of keys cannot be retired"},
@@ -87,7 +90,7 @@ uint32_t sim_features_draw(uint64_t seed, uint32_t given)
 {
     struct random random = {seed ^ UINT64_C(0x6D69786564)};
     uint32_t features = given;
-    const uint64_t count = SIM_FEATURE_SETTLING; // From there on, none is mixed.
+    const uint64_t count = SIM_FEATURE_SETTLING; // A higher count would change every seed.
     // Of two that exclude each other the earlier stays, so the first one differs by seed.
     const uint64_t first = random_below(&random, count);
     for (uint64_t i = 0; i < count; i++) {
@@ -97,7 +100,9 @@ uint32_t sim_features_draw(uint64_t seed, uint32_t given)
             features = more;
         }
     }
-    return features;
+    const uint32_t sparing = features | SIM_WITH(SPARING);
+    bool spares = random_below(&random, 100) < table[SIM_FEATURE_SPARING].percent;
+    return spares && sim_features_conflict(sparing) == NULL ? sparing : features;
 }
 
 uint64_t sim_features_chaos_ms(uint64_t seed, uint32_t features)

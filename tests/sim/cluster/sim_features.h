@@ -32,7 +32,9 @@
     X(SETTLING, "--settling", 0)                                                                   \
     X(RESETS, "--resets", 0)                                                                       \
     X(UNLOGGED, "--unlogged", 0)                                                                   \
-    X(STOPS, "--stops", 0)
+    X(STOPS, "--stops", 0)                                                                         \
+    X(UNFINISHED, "--unfinished", 0)                                                               \
+    X(SPARING, "--sparing", 50)
 
 enum sim_feature {
 #define SIM_FEATURE_ENUM(name, option, percent) SIM_FEATURE_##name,

@@ -12,6 +12,7 @@
 #include "tests/sim/cluster/sim_ledger_internal.h"
 #include "tests/sim/cluster/sim_lite.h"
 #include "tests/sim/cluster/sim_nodes.h"
+#include "tests/sim/cluster/sim_sparing.h"
 #include "tests/sim/os/sim_objects.h"
 
 #include <inttypes.h>
@@ -42,8 +43,11 @@ static void change_retention(struct sim_client *client)
     size_t topic = (size_t)sim_draw(SIM_LOAD, 3);
     uint64_t kind = sim_draw(SIM_LOAD, topic == 2 ? 3 : 5);
     snprintf(queues, sizeof queues, "%u", client->plan->queues);
-    snprintf(attribute, sizeof attribute, "+reserve.time=%" PRIu64 "ms",
-             (UINT64_C(500) << sim_draw(SIM_LOAD, 6)) * client->plan->scale);
+    uint64_t kept_ms = (UINT64_C(500) << sim_draw(SIM_LOAD, 6)) * client->plan->scale;
+    snprintf(attribute, sizeof attribute, "+reserve.time=%" PRIu64 "ms", kept_ms);
+    if (kind != 0) {
+        sim_sparing_note_retention(slice_text(topics[topic]), kind < 3 ? UINT64_MAX : kept_ms);
+    }
     const struct raftmq_property fields[] = {
         {"topic", topics[topic]},
         {"readQueueNums", queues},
@@ -189,16 +193,18 @@ void ledger_history_end(void)
 static void raise_horizon(struct ledger_group *group, const struct name *topic, uint64_t position)
 {
     if (slice_equals_text(name_slice(topic), SIM_LITE_TOPIC) && position > group->lite_horizon) {
+        ledger_lite_delete(group, position);
         group->lite_horizon = position;
     }
 }
 
-static void note_deleted(const struct ledger_group *group, struct ledger_queue *queue, size_t from,
+static void note_deleted(struct ledger_group *group, struct ledger_queue *queue, size_t from,
                          size_t end)
 {
     const int64_t read = ledger_offset_find(group, slice_text(LEDGER_READERS),
                                             name_slice(&queue->topic), queue->queue_id);
     for (size_t at = from; at < end; at++) {
+        ledger_work_delete(group, queue, at);
         queue->items[at].deleted_unread |= read <= (int64_t)at;
     }
 }
@@ -240,9 +246,18 @@ static void take_change(struct ledger_group *group, const struct change *change)
         sim_violation("history", "%s/%d of %s has no offset %" PRIu64, change->topic.text,
                       change->queue_id, group->name.text, change->end);
     }
+    sim_tell(group->name.text,
+             "history change %d by rule %d: %s/%d from %zu, packed to %zu: %" PRIu64 " to %" PRIu64,
+             (int)change->kind, (int)change->rule, queue->topic.text, queue->queue_id, queue->first,
+             queue->packed, change->first, change->end);
     if (change->kind == CHANGE_DISCARDED || change->kind == CHANGE_EVICTED) {
         delete_front(group, queue, change->end);
         return;
+    }
+    // Existing history is continued without a hole, so only a queue's last run must be needed.
+    if (change->kind == CHANGE_SPARED &&
+        !(change[1].kind == CHANGE_SPARED && change[1].first == change->end)) {
+        sim_sparing_check_needed(group, queue, change->end);
     }
     if (change->kind == CHANGE_SPARED && queue->packed <= queue->first) {
         if (!has_packs(group, &queue->topic)) {
@@ -263,11 +278,14 @@ static void take_change(struct ledger_group *group, const struct change *change)
     }
 }
 
-void ledger_apply_history(struct ledger_group *group)
+void ledger_apply_history(struct ledger_group *group, const struct operation *operation)
 {
+    bool purges =
+        operation->type == OPERATION_DISCARD && operation->history.topic_changed_index == 0;
     const struct change *changes = (const void *)entry.changes.data;
     ASSERT(entry.next < entry.changes.size / sizeof *changes);
     for (; changes[entry.next].kind != CHANGE_END; entry.next++) {
+        group->deletion = (struct ledger_deletion){purges, changes[entry.next].rule};
         take_change(group, &changes[entry.next]);
     }
     entry.next++;

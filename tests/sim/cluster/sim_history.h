@@ -15,7 +15,7 @@ void sim_client_change_history(struct sim_client *client);
  * that has any before the ledger does, between these two calls. */
 bool ledger_history_begin(struct slice payload);
 void ledger_history_end(void);
-void ledger_apply_history(struct ledger_group *group);
+void ledger_apply_history(struct ledger_group *group, const struct operation *operation);
 /* A CUT has moved the group's cut position. */
 void ledger_trim_queue(struct ledger_group *group, struct ledger_queue *queue);
 /* The first offset from this one on whose message is not deleted. */

@@ -70,6 +70,7 @@ struct ledger_half {
     uint64_t commit_number; /* and how many the group had made before. */
     uint64_t transfer;      /* Equal in twins, and only there. */
     uint64_t born_ms;
+    uint64_t stored_ms;
     uint64_t asked_ms; /* When the last check was logged. */
     uint64_t provisional_ms;
     uint64_t grace_ms; /* Of that provisional rollback. */
@@ -98,6 +99,7 @@ struct ledger_item {
     uint64_t position;
     uint32_t body_crc;
     uint64_t logged_ms;
+    uint64_t awaited_until; /* The last position at which a reader finished or lost it. */
     bool lost;           /* A CUT has deleted it. Above the queue's first message, that is a gap. */
     bool spared;         /* A SPARE has packed it. */
     bool deleted_unread; /* The offset of LEDGER_READERS had not passed it when it was deleted. */
@@ -149,6 +151,12 @@ struct ledger_offset {
     int64_t offset;
 };
 
+/* Why the operation that is being applied deletes. */
+struct ledger_deletion {
+    bool purges;         /* By an operator's command. */
+    enum loss_rule rule; /* The leader's word, which serves only the statistics. */
+};
+
 struct ledger_group {
     struct name name;
     struct ledger_entry *entries; /* By log index. */
@@ -182,6 +190,10 @@ struct ledger_group {
     struct identity_rule rule; /* Zeroed: the built-in one. */
     struct identity_rule next_rule;
     uint64_t commits;
+    uint64_t position;         /* Of the operation that is being applied. */
+    uint64_t below_level_7_ms; /* The time of the last operation at a lower feature level. */
+    struct ledger_deletion deletion;
+    struct map work;     /* sim_ledger_work.h */
     struct map moved;    /* Original position to that of the copy. */
     struct map referred; /* Segment to the last entry that made a message in it visible. */
     struct map pins; /* Those that can still move: their segment, by where they became visible. */
@@ -222,6 +234,14 @@ struct ledger_counts {
     uint64_t spared;
     uint64_t lost_to_gaps;
     uint64_t seen_in_history;
+    uint64_t released; /* Spared, finished and then deleted. */
+    uint64_t expired_moved;
+    uint64_t lost_by[LOSS_RULE_LAST + 1]; /* Unfinished, as the next five. */
+    uint64_t lost_pops;
+    uint64_t lost_retries;
+    uint64_t lost_letters;
+    uint64_t lost_halves;
+    uint64_t lost_lite;
     uint64_t duplicates; /* Plain messages that a client's retry stored again. */
     uint64_t keys_repeated;
     uint64_t keys_moved;

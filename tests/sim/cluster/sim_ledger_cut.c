@@ -4,6 +4,7 @@
 #include "common/base/cluster/feature_level.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
+#include "tests/sim/cluster/sim_ledger_work.h"
 
 #include <stdlib.h>
 
@@ -102,6 +103,7 @@ void ledger_relocate(struct ledger_group *group, const struct operation *operati
         (delayed != NULL && waits(delayed))) {
         pair_set(&group->moved, relocate->position, position);
         ledger_counts()->relocations++;
+        ledger_counts()->expired_moved += expired;
     }
 }
 
@@ -162,6 +164,7 @@ static void drop_expired(struct ledger_group *group)
             group->log_first = body / SEGMENT_SIZE * SEGMENT_SIZE;
             return;
         }
+        ledger_work_drop(group, lowest);
         lowest->state = LEDGER_ROLLED_BACK;
         lowest->dropped = true;
     }

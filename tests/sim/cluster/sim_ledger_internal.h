@@ -94,6 +94,8 @@ void ledger_apply_ack(struct ledger_group *group, const struct operation_ack *ac
 void ledger_apply_release(struct ledger_group *group, const struct operation_release *release);
 void ledger_apply_invisible(struct ledger_group *group,
                             const struct operation_invisible *invisible);
+bool ledger_is_popped(const struct ledger_group *group, struct slice consumers,
+                      const struct ledger_queue *queue, size_t offset);
 /* Messages have gone from the front of queues. */
 void ledger_pops_cut(struct ledger_group *group);
 void ledger_pops_close(struct ledger_group *group);

@@ -5,6 +5,7 @@
 #include "common/remoting/message.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
 #include "tests/sim/cluster/sim_lite.h"
+#include "tests/sim/cluster/sim_sparing.h"
 #include "tests/sim/os/sim_world.h"
 
 #include <inttypes.h>
@@ -22,6 +23,8 @@ struct use {
 
 struct item {
     uint64_t position;
+    uint64_t logged_ms;
+    bool evicted; /* Retention has deleted it at feature level 7. */
     struct use uses[SIM_LITE_GROUPS];
 };
 
@@ -35,6 +38,7 @@ struct chat {
     uint64_t swept_index;
     uint64_t attempts[SIM_LITE_GROUPS];
     uint64_t versions[SIM_LITE_GROUPS]; /* Where a group's state last changed. */
+    uint64_t placed[SIM_LITE_GROUPS]; /* Where its cursor was first stored or last set; 0: none. */
     bool subscribed[SIM_LITE_GROUPS][SIM_LITE_CLIENTS];
     uint64_t stamps[SIM_LITE_GROUPS][SIM_LITE_CLIENTS];
 };
@@ -90,7 +94,7 @@ static bool store(struct ledger_group *group, const struct operation_lite *lite,
     }
     chat->exists = true;
     chat->items = mem_realloc(chat->items, (size_t)(chat->next + 1) * sizeof *chat->items);
-    chat->items[chat->next++] = (struct item){.position = position};
+    chat->items[chat->next++] = (struct item){.position = position, .logged_ms = group->clock_ms};
     chat->last_ms = chat->idle_since_ms = group->clock_ms;
     return true;
 }
@@ -164,6 +168,7 @@ static void deliver(struct ledger_group *group, const struct operation_lite *pop
         return;
     }
     chat->versions[consumers] = position;
+    chat->placed[consumers] = chat->placed[consumers] == 0 ? position : chat->placed[consumers];
     for (uint32_t i = 0; i < LITE_WINDOW; i++) {
         if ((pop->offset_mask >> i & 1) == 0) {
             continue;
@@ -220,7 +225,53 @@ static void seek(struct ledger_group *group, const struct operation_lite *lite, 
             (struct use){.state = offset < lite->offset ? DONE : FRESH};
     }
     chat->attempts[group_of(lite->group)] = 0;
+    chat->placed[group_of(lite->group)] = chat->exists ? position : 0;
     chat->versions[group_of(lite->group)] = position;
+}
+
+static bool awaits(const struct chat *chat, const struct item *item, enum sim_lite_group consumers,
+                   struct work_owner *owner)
+{
+    *owner = (struct work_owner){WORK_MESSAGES, slice_text(sim_lite_group_name(consumers)),
+                                 slice_text(SIM_LITE_TOPIC)};
+    return chat->placed[consumers] != 0 && item->uses[consumers].state != DONE;
+}
+
+static void evict(const struct ledger_group *group, const struct chat *chat, struct item *item)
+{
+    struct work_owner owner;
+    item->evicted = group->feature_level >= FEATURE_LEVEL_7;
+    for (enum sim_lite_group i = 0; i < SIM_LITE_GROUPS; i++) {
+        if (awaits(chat, item, i, &owner) && chat->placed[i] < item->position) {
+            sim_sparing_check_loss(group, &owner, item->logged_ms);
+        }
+    }
+}
+
+void ledger_lite_delete(struct ledger_group *group, uint64_t horizon)
+{
+    for (size_t i = 0; group->lite != NULL && !group->deletion.purges && i < SIM_LITE_NAMES; i++) {
+        const struct chat *chat = &group->lite->chats[i];
+        for (int64_t at = chat->first; at < chat->next && chat->items[at].position < horizon;
+             at++) {
+            if (chat->items[at].position >= group->lite_horizon) {
+                evict(group, chat, &chat->items[at]);
+            }
+        }
+    }
+}
+
+/* Until the sweep, a consumer can still acknowledge a deleted message. */
+static void lose_first(struct ledger_group *group, const struct chat *chat)
+{
+    const struct item *item = &chat->items[chat->first];
+    struct work_owner owner;
+    for (enum sim_lite_group i = 0; item->evicted && i < SIM_LITE_GROUPS; i++) {
+        if (awaits(chat, item, i, &owner)) {
+            ledger_work_lose(group, &owner, item->logged_ms);
+            ledger_counts()->lost_lite++;
+        }
+    }
 }
 
 static void sweep(struct ledger_group *group, const struct operation_lite *lite, uint64_t entry)
@@ -235,6 +286,9 @@ static void sweep(struct ledger_group *group, const struct operation_lite *lite,
     for (int i = 0; i < SWEPT_MAX && chat->first < chat->next &&
                     (expired || chat->items[chat->first].position < group->lite_horizon);
          i++) {
+        if (!expired) { // The time to live is the operator's word.
+            lose_first(group, chat);
+        }
         chat->first++;
         ledger_counts()->lite_swept++;
     }
@@ -243,6 +297,7 @@ static void sweep(struct ledger_group *group, const struct operation_lite *lite,
         chat->exists = false;
         chat->first = chat->next = 0;
         chat->swept_index = 0;
+        memset(chat->placed, 0, sizeof chat->placed);
         memset(chat->attempts, 0, sizeof chat->attempts);
         ledger_counts()->lite_expired += expired;
     }

@@ -12,6 +12,7 @@
 #include "tests/sim/cluster/sim_levels.h"
 #include "tests/sim/cluster/sim_lite.h"
 #include "tests/sim/cluster/sim_lmq.h"
+#include "tests/sim/cluster/sim_sparing.h"
 #include "tests/sim/os/sim_world.h"
 
 #include <inttypes.h>
@@ -19,7 +20,7 @@
 
 enum { OPERATION_HEADER = 8 };
 
-struct topic {
+struct ledger_topic {
     struct map_node by_name;
     struct name name;
     int32_t queues;
@@ -64,27 +65,27 @@ uint32_t ledger_copies(const struct ledger_group *group, uint64_t id)
     return node == NULL ? 0 : CONTAINER_OF(node, struct copies, by_id)->count;
 }
 
-static struct topic *topic_find(const struct ledger_group *group, struct slice name)
+static struct ledger_topic *topic_find(const struct ledger_group *group, struct slice name)
 {
     struct map_node *node = map_find(&group->topics, name);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct topic, by_name);
+    return node == NULL ? NULL : CONTAINER_OF(node, struct ledger_topic, by_name);
 }
 
 bool ledger_queue_exists(const struct ledger_group *group, struct slice topic, int32_t queue_id)
 {
-    const struct topic *known = topic_find(group, topic);
+    const struct ledger_topic *known = topic_find(group, topic);
     return known != NULL && queue_id >= 0 && queue_id < known->queues;
 }
 
 bool ledger_queue_existed(const struct ledger_group *group, struct slice topic, int32_t queue_id)
 {
-    const struct topic *known = topic_find(group, topic);
+    const struct ledger_topic *known = topic_find(group, topic);
     return known != NULL && queue_id >= 0 && queue_id < known->queues_ever;
 }
 
 uint32_t ledger_window(const struct ledger_group *group, struct slice topic)
 {
-    const struct topic *known = topic_find(group, topic);
+    const struct ledger_topic *known = topic_find(group, topic);
     return known == NULL ? 0 : known->window_s;
 }
 
@@ -100,6 +101,7 @@ void ledger_append(struct ledger_group *group, struct slice topic, int32_t queue
         ASSERT(name_set(&queue->topic, topic));
         queue->queue_id = queue_id;
         map_put(&group->queues, &queue->by_key, buf_slice(&queue->key));
+        ledger_work_reader(group, topic_group(topic), topic);
     }
     if (queue->count == queue->capacity) {
         queue->capacity = queue->capacity == 0 ? 32 : queue->capacity * 2;
@@ -152,6 +154,7 @@ static void apply_message(struct ledger_group *group, const struct operation *op
         item.kind = ledger_tag_read(message.body, &item.id);
         item.body_crc = crc32c(0, message.body.data, message.body.size);
         ledger_append(group, message.topic, message.queue_id, &item);
+        sim_sparing_note_stored(group, message.topic, size);
         bool dead = topic_is_dead_letter(message.topic);
         if (item.kind == LEDGER_PLAIN && !dead) {
             ledger_count_copy(group, item.id);
@@ -188,6 +191,7 @@ static void apply_half(struct ledger_group *group, const struct operation *opera
     if (topic_find(group, message.topic) == NULL) {
         return;
     }
+    sim_sparing_note_stored(group, message.topic, size);
     uint64_t checked_ms = group->clock_ms + operation->half.first_check_ms;
     struct ledger_half named = {
         .position = position + (operation->type == OPERATION_HALF_DELAYED ? HALF_DELAYED_PREFIX_SIZE
@@ -220,6 +224,7 @@ struct ledger_half *ledger_half_add(struct ledger_group *group, const struct led
     struct ledger_half *half = mem_alloc(sizeof *half);
     *half = *named;
     half->begun_ms = group->clock_ms;
+    half->stored_ms = group->clock_ms;
     half->half_offset = group->next_half_offset++;
     half->queue_id = message->queue_id;
     half->body_crc = crc32c(0, message->body.data, message->body.size);
@@ -397,7 +402,7 @@ static void apply_settle(struct ledger_group *group, const struct operation_sett
 
 static void apply_topic_put(struct ledger_group *group, const struct operation_topic_put *put)
 {
-    struct topic *topic = topic_find(group, put->config.name);
+    struct ledger_topic *topic = topic_find(group, put->config.name);
     int32_t most = put->config.read_queue_count > put->config.write_queue_count
                        ? put->config.read_queue_count
                        : put->config.write_queue_count;
@@ -418,7 +423,7 @@ static void apply_topic_put(struct ledger_group *group, const struct operation_t
 
 static void apply_topic_delete(struct ledger_group *group, struct slice name)
 {
-    struct topic *topic = topic_find(group, name);
+    struct ledger_topic *topic = topic_find(group, name);
     if (topic != NULL) {
         map_remove(&group->topics, &topic->by_name);
         free(topic);
@@ -450,6 +455,8 @@ void ledger_offset_set(struct ledger_group *group, struct slice consumers, struc
 {
     struct buf key = {0};
     struct ledger_offset *known = offset_find(group, consumers, topic, queue_id, &key);
+    ledger_work_finished(group, ledger_queue_find(group, topic, queue_id),
+                         known == NULL ? 0 : known->offset, offset);
     if (known != NULL) {
         buf_close(&key);
         known->offset = offset;
@@ -457,6 +464,7 @@ void ledger_offset_set(struct ledger_group *group, struct slice consumers, struc
     }
     known = mem_zalloc(sizeof *known);
     known->key = key;
+    ledger_work_reader(group, consumers, topic);
     ASSERT(name_set(&known->group, consumers) && name_set(&known->topic, topic));
     known->queue_id = queue_id;
     known->offset = offset;
@@ -581,6 +589,9 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
                               (uint64_t)(message.body.data - operation->body.data));
         }
         return;
+    case OPERATION_ITEM:
+        ledger_work_item(group, &operation->item);
+        return;
     case OPERATION_BACKUP:
     case OPERATION_RECEIPTS:
     case OPERATION_LOSS_DISMISS:
@@ -594,7 +605,7 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
             return;
         }
         if (operation_is_history(operation->type)) {
-            ledger_apply_history(group);
+            ledger_apply_history(group, operation);
             return;
         }
         if (ledger_lmq_is_meant(operation)) {
@@ -656,7 +667,6 @@ static void apply_operation(struct ledger_group *group, const struct operation *
     case OPERATION_LOCK:
     case OPERATION_MODE_PUT:
     case OPERATION_USER_PUT:
-    case OPERATION_ITEM:
         return;
     case OPERATION_FEATURE_LEVEL:
         group->feature_level = operation->feature_level;
@@ -669,6 +679,7 @@ static void apply_operation(struct ledger_group *group, const struct operation *
         return;
     case OPERATION_CUT:
         ledger_counts()->early_cuts += operation->cut.early_segments > 0;
+        group->deletion = (struct ledger_deletion){.rule = operation->cut.rule};
         ledger_cut(group, operation->cut.position, entry_position);
         return;
     case OPERATION_RELOCATE:
@@ -694,6 +705,10 @@ void ledger_model_apply(struct ledger_group *group, const struct ledger_entry *e
     enum status status = entry_reader_init(&reader, slice_of(entry->payload, entry->size));
     group->clock_ms = reader.time_ms > group->clock_ms ? reader.time_ms : group->clock_ms;
     while (status == STATUS_OK && (status = entry_reader_next(&reader, &operation)) == STATUS_OK) {
+        group->position = entry->position + operation.offset;
+        if (group->feature_level < FEATURE_LEVEL_7) {
+            group->below_level_7_ms = group->clock_ms;
+        }
         sim_levels_on_operation(group, &operation);
         if (ledger_serial_admits(group, &operation, reader)) {
             apply_operation(group, &operation, entry->position);
@@ -710,9 +725,10 @@ void ledger_model_apply(struct ledger_group *group, const struct ledger_entry *e
 
 void ledger_model_close(struct ledger_group *group)
 {
+    ledger_pops_close(group);
     MAP_FOREACH(node, &group->topics)
     {
-        free(CONTAINER_OF(node, struct topic, by_name));
+        free(CONTAINER_OF(node, struct ledger_topic, by_name));
     }
     MAP_FOREACH(node, &group->queues)
     {
@@ -740,7 +756,7 @@ void ledger_model_close(struct ledger_group *group)
     ledger_recognised_close(group);
     ledger_cuts_close(group);
     ledger_serials_close(group);
-    ledger_pops_close(group);
+    ledger_work_close(group);
     ledger_lite_close(group);
     map_close(&group->topics);
     map_close(&group->queues);

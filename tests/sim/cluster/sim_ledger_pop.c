@@ -3,6 +3,7 @@
 #include "common/base/cluster/feature_level.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
+#include "tests/sim/cluster/sim_ledger_work.h"
 #include "tests/sim/os/sim_world.h"
 
 #include <inttypes.h>
@@ -48,6 +49,13 @@ static struct popped *popped_find(const struct ledger_group *group, struct slice
     return node == NULL ? NULL : CONTAINER_OF(node, struct popped, by_key);
 }
 
+bool ledger_is_popped(const struct ledger_group *group, struct slice consumers,
+                      const struct ledger_queue *queue, size_t offset)
+{
+    return popped_find(group, consumers, name_slice(&queue->topic), queue->queue_id,
+                       (int64_t)offset) != NULL;
+}
+
 static struct told *told_find(const struct ledger_group *group, struct slice consumers,
                               struct slice topic, const struct delivery *delivery)
 {
@@ -61,6 +69,9 @@ static struct told *told_find(const struct ledger_group *group, struct slice con
 
 static void popped_drop(struct ledger_group *group, struct popped *popped)
 {
+    ledger_work_finished(group,
+                         ledger_queue_find(group, name_slice(&popped->topic), popped->queue_id),
+                         popped->offset, popped->offset + 1);
     map_remove(&group->popped, &popped->by_key);
     buf_close(&popped->key);
     free(popped);

@@ -29,6 +29,8 @@ void sim_client_lite(struct sim_client *client);
 /* Applies an operation whose header is at `position`. True if it stores its message. */
 bool ledger_lite_apply(struct ledger_group *group, const struct operation *operation,
                        uint64_t position);
+/* The lite topics' horizon is about to rise to this position. */
+void ledger_lite_delete(struct ledger_group *group, uint64_t horizon);
 /* The log's time has stepped. */
 void ledger_lite_step(struct ledger_group *group, uint64_t step_ms);
 void ledger_lite_close(struct ledger_group *group);

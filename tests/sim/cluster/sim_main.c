@@ -13,6 +13,8 @@
  *               [--unlogged]           soft offsets and lock renewals meet changes of leader
  *               [--stops]              orderly stops under one-way requests
  *               [--history]            topics have their own retention, and are purged
+ *               [--unfinished]         consumers are away for longer than the retention
+ *               [--sparing]            retention spares unfinished work
  *               [--archive]            the nodes have an archive, in a store with faults
  *               [--lmqs]               some messages also go to LMQs
  *               [--priorities]         some have a priority
@@ -202,6 +204,19 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("parked messages fired", r->ledger.parked_fired)                                             \
     X("messages packed", r->ledger.packed)                                                         \
     X("messages spared", r->ledger.spared)                                                         \
+    X("spared and finished", r->ledger.released)                                                   \
+    X("expired halves relocated", r->ledger.expired_moved)                                         \
+    X("lost by age", r->ledger.lost_by[LOSS_BY_AGE])                                               \
+    X("lost by size", r->ledger.lost_by[LOSS_BY_SIZE])                                             \
+    X("lost by disk", r->ledger.lost_by[LOSS_BY_DISK])                                             \
+    X("lost by topic", r->ledger.lost_by[LOSS_BY_TOPIC])                                           \
+    X("lost by spare time", r->ledger.lost_by[LOSS_BY_SPARE_TIME])                                 \
+    X("lost by spare space", r->ledger.lost_by[LOSS_BY_SPARE_SPACE])                               \
+    X("lost pops", r->ledger.lost_pops)                                                            \
+    X("lost retries", r->ledger.lost_retries)                                                      \
+    X("lost dead letters", r->ledger.lost_letters)                                                 \
+    X("lost transactions", r->ledger.lost_halves)                                                  \
+    X("lost lite messages", r->ledger.lost_lite)                                                   \
     X("messages discarded", r->ledger.discarded)                                                   \
     X("messages lost to gaps", r->ledger.lost_to_gaps)                                             \
     X("messages read from history", r->ledger.seen_in_history)                                     \

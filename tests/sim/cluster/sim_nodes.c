@@ -125,7 +125,7 @@ const char *sim_nameserver_addresses(void)
 static void draw_disk(struct sim_disk_faults *disk, const struct sim_plan *plan)
 {
     disk->store_read_us = sim_one_in(SIM_DISK, 3) ? 20 * SIM_MS : 0;
-    disk->size = sim_between(SIM_DISK, 1, 8) << 30;
+    disk->size = plan->disk_size != 0 ? plan->disk_size : sim_between(SIM_DISK, 1, 8) << 30;
     if (plan->crowded || (plan->body_max > MESSAGE_BODY_MAX / 4 && sim_one_in(SIM_DISK, 2))) {
         disk->foreign =
             disk->size / 100 * 85 - sim_between(SIM_DISK, 2, 6) * plan->groups * SEGMENT_SIZE;
@@ -224,6 +224,10 @@ static uint32_t feature_level_max(const struct sim_plan *plan)
 static size_t add_feature_settings(char texts[SETTINGS_MAX][TEXT_SIZE + 32], size_t count)
 {
     const struct sim_plan *plan = cluster.plan;
+    if (plan->spare_ms > 0) {
+        SET("unfinishedReservedTimeMs=%" PRIu64, plan->spare_ms);
+        SET("unfinishedDiskRatio=%u", plan->spare_percent);
+    }
     if (plan->history) {
         SET("historyCacheSize=%u", plan->history_cache_size);
     }

@@ -77,6 +77,8 @@ struct sim_plan {
     bool lmqs;            /* Some plain messages also go to LMQs. */
     bool careless;        /* See sim_careless.h. */
     bool correct;         /* See sim_correct.h. */
+    bool unfinished;      /* See sim_absence.h. */
+    bool forgets;         /* With `unfinished`: one consumer group never consumes. */
     bool default_timeout; /* Nodes do not set transactionTimeOut. */
     bool priorities;      /* Some have a priority. */
     bool idempotent;      /* Others go to an idempotent topic. */
@@ -119,6 +121,9 @@ struct sim_plan {
     uint64_t retention_ms;       /* 0: no limit by age. */
     uint64_t log_size_max;       /* Bytes; 0: no limit by size. */
     uint64_t local_retention_ms; /* With an archive. */
+    uint64_t spare_ms;           /* 0: retention spares nothing. */
+    uint64_t disk_size;          /* 0: each node draws a large one. */
+    uint32_t spare_percent;
     uint32_t history_cache_size;
     size_t cache_size;
     uint64_t sync_us;
@@ -127,6 +132,8 @@ struct sim_plan {
 
     uint64_t scale; /* All times but those of disks and network are so much longer. */
     uint64_t chaos_us;
+    uint64_t leave_us; /* Consumers are away between these two times. */
+    uint64_t return_us;
     uint64_t fault_every_us;      /* On average. */
     uint32_t weights[SIM_FAULTS]; /* 0: this seed does not have it. */
     uint64_t trouble_us;          /* How long most troubles last. */

@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/sim_run.h"
 
 #include "common/base/cluster/feature_level.h"
+#include "tests/sim/cluster/sim_absence.h"
 #include "tests/sim/cluster/sim_atlas.h"
 #include "tests/sim/cluster/sim_audit.h"
 #include "tests/sim/cluster/sim_bank.h"
@@ -15,6 +16,7 @@
 #include "tests/sim/cluster/sim_progress.h"
 #include "tests/sim/cluster/sim_resets.h"
 #include "tests/sim/cluster/sim_settling.h"
+#include "tests/sim/cluster/sim_sparing.h"
 #include "tests/sim/cluster/sim_stops.h"
 #include "tests/sim/cluster/sim_twins.h"
 #include "tests/sim/cluster/sim_users.h"
@@ -287,6 +289,9 @@ static void draw_plan(struct sim_plan *plan, const struct sim_run_options *optio
     if (features & SIM_WITH(HISTORY)) {
         sim_plan_draw_history(plan);
     }
+    if (features & SIM_WITH(UNFINISHED)) {
+        sim_absence_draw(plan, options->chaos_ms);
+    }
     if (features & SIM_WITH(LIGHT)) {
         sim_plan_lighten(plan);
     }
@@ -307,6 +312,9 @@ static void draw_plan(struct sim_plan *plan, const struct sim_run_options *optio
         if (features & SIM_WITH(LEVEL_1) << (level - 1)) {
             sim_plan_draw_level(plan, level);
         }
+    }
+    if (features & SIM_WITH(SPARING)) {
+        sim_sparing_draw(plan);
     }
 }
 
@@ -370,6 +378,7 @@ void sim_run(const struct sim_run_options *given, struct sim_result *result)
     sim_watch_open(plan.cache_size, plan.lineages);
     ledger_open(plan.check_max);
     policy_open();
+    sim_sparing_open(&plan);
     bank_open();
     sim_forward_open();
     sim_levels_open();

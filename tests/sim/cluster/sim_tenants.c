@@ -358,7 +358,7 @@ static void check_rate(size_t group)
     }
 }
 
-static void count_tallies(struct slice payload)
+static void count_operations(size_t group, struct slice payload)
 {
     struct entry_reader reader;
     struct operation operation;
@@ -366,6 +366,10 @@ static void count_tallies(struct slice payload)
     while (status == STATUS_OK && entry_reader_next(&reader, &operation) == STATUS_OK) {
         all.counts.tallies_saved +=
             operation.type == OPERATION_ITEM && operation.item.key.data[0] == ITEM_TALLY;
+        bool copies = operation.type == OPERATION_PACK_PART; // Its messages were sent earlier.
+        for (struct slice rest = operation.body; !copies && take(&rest, LIMITED_BODY);) {
+            check_rate(group);
+        }
     }
 }
 
@@ -387,10 +391,7 @@ void sim_tenants_on_entry(const struct broker *broker, const struct replica_entr
                           entry->index, sim_group_name(group));
         }
     }
-    for (rest = entry->payload; take(&rest, LIMITED_BODY);) {
-        check_rate(group);
-    }
-    count_tallies(entry->payload);
+    count_operations(group, entry->payload);
 }
 
 bool sim_tenants_at_rest(const char **why)

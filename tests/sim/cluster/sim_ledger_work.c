@@ -1,0 +1,212 @@
+#include "tests/sim/cluster/sim_ledger_work.h"
+
+#include "broker/machine/consumers/losses.h"
+#include "broker/machine/items/items.h"
+#include "common/base/cluster/feature_level.h"
+#include "common/base/min_max.h"
+#include "common/remoting/names.h"
+#include "tests/sim/cluster/sim_ledger_internal.h"
+#include "tests/sim/cluster/sim_sparing.h"
+#include "tests/sim/os/sim_world.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define PROMISE "finished, readable or recorded"
+
+struct tally {
+    uint64_t count;
+    uint64_t first_ms;
+    uint64_t last_ms;
+};
+
+struct work {
+    struct map_node node;
+    struct work_owner owner;
+    uint64_t reads_from; /* The position from which it reads the topic's queues; 0: it does not. */
+    struct tally lost;
+    uint8_t key[WORK_KEY_MAX];
+};
+
+static struct work *work_of(struct ledger_group *group, const struct work_owner *owner)
+{
+    uint8_t key[WORK_KEY_MAX];
+    struct map_node *node = map_find(&group->work, work_key(owner, key));
+    if (node != NULL) {
+        return CONTAINER_OF(node, struct work, node);
+    }
+    struct work *work = mem_zalloc(sizeof *work);
+    work->lost.first_ms = UINT64_MAX;
+    map_put(&group->work, &work->node, work_key(owner, work->key));
+    ASSERT(work_key_parse(work->node.key, &work->owner));
+    return work;
+}
+
+void ledger_work_close(struct ledger_group *group)
+{
+    MAP_FOREACH(node, &group->work)
+    {
+        free(CONTAINER_OF(node, struct work, node));
+    }
+    map_close(&group->work);
+}
+
+/* ---- Readers ---- */
+
+void ledger_work_reader(struct ledger_group *group, struct slice consumers, struct slice topic)
+{
+    enum work_kind kind = topic_is_dead_letter(topic) ? WORK_DEAD_LETTERS : WORK_MESSAGES;
+    if (consumers.size > 0 && !group_is_system(consumers)) {
+        struct work *work = work_of(group, &(struct work_owner){kind, consumers, topic});
+        work->reads_from = work->reads_from == 0 ? group->position : work->reads_from;
+    }
+}
+
+void ledger_work_item(struct ledger_group *group, const struct operation_item *item)
+{
+    if (item->key.size > 0 && item->key.data[0] == ITEM_READER && item->value.size > 0) {
+        struct slice consumers = slice_text((const char *)item->key.data + 1);
+        ledger_work_reader(group, consumers, slice_from(item->key, consumers.size + 2));
+    }
+}
+
+void ledger_work_finished(const struct ledger_group *group, struct ledger_queue *queue,
+                          int64_t from, int64_t to)
+{
+    for (int64_t at = i64_max(0, from); queue != NULL && at < i64_min(to, (int64_t)queue->count);
+         at++) {
+        queue->items[at].awaited_until = group->position;
+    }
+}
+
+static bool awaits(const struct ledger_group *group, const struct work *work,
+                   const struct ledger_queue *queue, size_t offset)
+{
+    const struct work_owner *owner = &work->owner;
+    return work->reads_from != 0 && slice_equals(owner->topic, name_slice(&queue->topic)) &&
+           (ledger_offset_find(group, owner->group, owner->topic, queue->queue_id) <=
+                (int64_t)offset ||
+            ledger_is_popped(group, owner->group, queue, offset));
+}
+
+bool ledger_work_awaits(const struct ledger_group *group, const struct ledger_queue *queue,
+                        size_t offset)
+{
+    MAP_FOREACH(node, &group->work)
+    {
+        if (awaits(group, CONTAINER_OF(node, struct work, node), queue, offset)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- Losses ---- */
+
+static void add(struct tally *tally, struct tally more)
+{
+    *tally = (struct tally){tally->count + more.count, u64_min(tally->first_ms, more.first_ms),
+                            u64_max(tally->last_ms, more.last_ms)};
+}
+
+void ledger_work_lose(struct ledger_group *group, const struct work_owner *owner,
+                      uint64_t logged_ms)
+{
+    if (group->feature_level >= FEATURE_LEVEL_7) {
+        sim_tell(group->name.text, "%.*s loses work of %" PRIu64 " ms in %.*s",
+                 SLICE_ARGS(owner->group), logged_ms, SLICE_ARGS(owner->topic));
+        add(&work_of(group, owner)->lost, (struct tally){1, logged_ms, logged_ms});
+        ledger_counts()->lost_letters += owner->kind == WORK_DEAD_LETTERS;
+        ledger_counts()->lost_halves += owner->kind == WORK_TRANSACTIONS;
+        ledger_counts()->lost_retries += topic_is_retry(owner->topic);
+    }
+}
+
+void ledger_work_delete(struct ledger_group *group, struct ledger_queue *queue, size_t offset)
+{
+    struct ledger_item *item = &queue->items[offset];
+    if (item->lost) {
+        return;
+    }
+    ledger_counts()->released += item->spared && !ledger_work_awaits(group, queue, offset);
+    MAP_FOREACH(node, &group->work)
+    {
+        const struct work *work = CONTAINER_OF(node, struct work, node);
+        if (!awaits(group, work, queue, offset)) {
+            continue;
+        }
+        item->awaited_until = group->position;
+        if (group->deletion.purges) {
+            return;
+        }
+        if (work->reads_from <= item->position) { // A later reader may come too late for a trim.
+            sim_sparing_check_loss(group, &work->owner, item->logged_ms);
+        }
+        ledger_work_lose(group, &work->owner, item->logged_ms);
+        ledger_counts()->lost_by[group->deletion.rule]++;
+        ledger_counts()->lost_pops += ledger_is_popped(group, work->owner.group, queue, offset);
+    }
+}
+
+void ledger_work_drop(struct ledger_group *group, const struct ledger_half *half)
+{
+    struct work_owner owner = {WORK_TRANSACTIONS, name_slice(&half->producer_group),
+                               name_slice(&half->topic)};
+    if (half->claiming || half->provisional_ms == 0) { // Otherwise its checker has said "rollback".
+        sim_sparing_check_loss(group, &owner, u64_max(half->stored_ms, half->asked_ms));
+        owner.topic = ledger_queue_existed(group, owner.topic, 0) ? owner.topic : slice_text("");
+        ledger_work_lose(group, &owner, half->stored_ms);
+    }
+}
+
+/* ---- The audit ---- */
+
+/* `unnamed` is set if a full table has put some losses into a record without names. */
+static struct tally recorded_of(const struct machine *machine, const struct work_owner *owner,
+                                bool *unnamed)
+{
+    struct tally tally = {.first_ms = UINT64_MAX};
+    MAP_FOREACH(node, machine_losses(machine))
+    {
+        const struct loss *loss = CONTAINER_OF(node, struct loss, node);
+        *unnamed |=
+            loss->owner.group.size == 0 && machine_losses(machine)->count > LOSSES_PER_KIND_MAX;
+        if (loss->owner.kind == owner->kind && slice_equals(loss->owner.group, owner->group) &&
+            slice_equals(loss->owner.topic, owner->topic)) {
+            add(&tally,
+                (struct tally){loss->count, loss->eviction.first_ms, loss->eviction.last_ms});
+        }
+    }
+    return tally;
+}
+
+void ledger_work_compare(const struct ledger_group *group, const char *who,
+                         const struct machine *machine)
+{
+    uint64_t totals[WORK_KINDS] = {0};
+    MAP_FOREACH(node, &group->work)
+    {
+        const struct work *work = CONTAINER_OF(node, struct work, node);
+        bool unnamed = false;
+        const struct tally recorded = recorded_of(machine, &work->owner, &unnamed);
+        const struct tally lost = work->lost;
+        bool covers = recorded.count == lost.count && recorded.first_ms <= lost.first_ms &&
+                      recorded.last_ms >= lost.last_ms;
+        if (!covers && !(unnamed && recorded.count < lost.count)) {
+            sim_violation(PROMISE,
+                          "%.*s has lost %" PRIu64 " of %.*s in %s (%" PRIu64 " to %" PRIu64
+                          " ms), but %s records %" PRIu64 " (%" PRIu64 " to %" PRIu64 " ms)",
+                          SLICE_ARGS(work->owner.group), lost.count, SLICE_ARGS(work->owner.topic),
+                          group->name.text, lost.first_ms, lost.last_ms, who, recorded.count,
+                          recorded.first_ms, recorded.last_ms);
+        }
+        totals[work->owner.kind] += lost.count;
+    }
+    for (enum work_kind kind = 0; kind < WORK_KINDS; kind++) {
+        if (machine_lost_total(machine, kind) != totals[kind]) {
+            sim_violation(PROMISE, "%s has lost %" PRIu64 " %s, but %s records %" PRIu64,
+                          group->name.text, totals[kind], work_kind_name(kind), who,
+                          machine_lost_total(machine, kind));
+        }
+    }
+}

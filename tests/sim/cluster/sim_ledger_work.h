@@ -1,0 +1,32 @@
+/* The ledger's model of unfinished work: who has to finish each message, and what retention has
+ * taken from whom. It follows from the log alone, and has no excuses. */
+#ifndef TESTS_SIM_CLUSTER_SIM_LEDGER_WORK_H
+#define TESTS_SIM_CLUSTER_SIM_LEDGER_WORK_H
+
+#include "broker/machine/consumers/unfinished.h"
+#include "tests/sim/cluster/sim_ledger.h"
+
+/* A consumer group reads the topic from now on. */
+void ledger_work_reader(struct ledger_group *group, struct slice consumers, struct slice topic);
+/* Learns the readers that have offsets only in other broker groups. */
+void ledger_work_item(struct ledger_group *group, const struct operation_item *item);
+/* A reader has finished the messages in [from, to). Accepts a NULL queue. */
+void ledger_work_finished(const struct ledger_group *group, struct ledger_queue *queue,
+                          int64_t from, int64_t to);
+/* Whether any reader has yet to finish the message. Lite cursors do not count. */
+bool ledger_work_awaits(const struct ledger_group *group, const struct ledger_queue *queue,
+                        size_t offset);
+
+/* Call these before the deletion, with group->deletion set. */
+void ledger_work_delete(struct ledger_group *group, struct ledger_queue *queue, size_t offset);
+void ledger_work_drop(struct ledger_group *group, const struct ledger_half *half);
+/* One message, which was stored at that log time, must be recorded as lost. */
+void ledger_work_lose(struct ledger_group *group, const struct work_owner *owner,
+                      uint64_t logged_ms);
+
+/* At rest, the machine must have recorded exactly what each owner has lost. */
+void ledger_work_compare(const struct ledger_group *group, const char *who,
+                         const struct machine *machine);
+void ledger_work_close(struct ledger_group *group);
+
+#endif
