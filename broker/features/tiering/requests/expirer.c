@@ -57,6 +57,11 @@ static bool expire_topic(struct broker *broker, const struct topic *topic)
 static bool attempt_expire(struct broker *broker, void *context)
 {
     struct expirer *expirer = context;
+    if (broker->retention.proposed) {
+        // That CUT may leave a gap, whose loss a plan from before it would record once more.
+        expirer->state = WORK_IDLE; // The next tick goes on.
+        return true;
+    }
     const struct topic *topic = machine_topic_by_id(
         broker->machine, le64_get(expirer->topics.data + expirer->topics.size - 8));
     if (topic != NULL && history_leads(broker) && !expire_topic(broker, topic)) {
