@@ -89,6 +89,7 @@ void lite_sweep_foresee(const struct machine *machine, struct lite_place place);
 struct lite_offset {
     struct slice group; /* Borrowed from a paged row. */
     int64_t offset;
+    uint64_t acked; /* Bit i: the message at offset + i is acknowledged. */
 };
 /* Lists the offsets of the queue's first consumer groups, and returns their count. */
 uint32_t lite_offsets_read(const struct machine *machine, struct lite_place place,

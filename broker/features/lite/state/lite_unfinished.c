@@ -97,6 +97,26 @@ enum status lite_backlog_next(const struct machine *machine, struct buf *cursor,
 
 /* --- Losses ------------------------------------------------------------------------------- */
 
+static uint64_t acked_of(const struct lite_cursor *cursor)
+{
+    static_assert(LITE_WINDOW <= 64, "a word has a bit for each slot");
+    uint64_t acked = 0;
+    for (uint32_t i = 0; i < cursor->count; i++) {
+        acked |= (uint64_t)(cursor->slots[i].state == LITE_SLOT_ACKED) << i;
+    }
+    return acked;
+}
+
+/* Counts in [from, to), which begins at the reader's offset or later. */
+static uint64_t count_unacked(const struct lite_offset *reader, int64_t from, int64_t to)
+{
+    uint64_t count = (uint64_t)(to - from);
+    for (int64_t at = from; at < i64_min(to, reader->offset + LITE_WINDOW); at++) {
+        count -= reader->acked >> (at - reader->offset) & 1;
+    }
+    return count;
+}
+
 uint32_t lite_offsets_read(const struct machine *machine, struct lite_place place,
                            struct lite_offset out[LITE_SWEEP_ROWS_MAX])
 {
@@ -110,7 +130,7 @@ uint32_t lite_offsets_read(const struct machine *machine, struct lite_place plac
         struct slice group = parse_cursor_key(key, &(struct lite_place){0});
         struct lite_cursor cursor;
         if (lite_cursor_get(machine, place, group, &cursor) == STATUS_OK && cursor.stored) {
-            out[count++] = (struct lite_offset){group, cursor.offset};
+            out[count++] = (struct lite_offset){group, cursor.offset, acked_of(&cursor)};
         }
     }
     return count;
@@ -136,7 +156,8 @@ void lite_losses_record(struct machine *machine, struct lite_place place, int64_
                 const struct eviction eviction = {topic_last_eviction(topic).rule,
                                                   entries[at].entry.store_time_ms,
                                                   entries[to - 1].entry.store_time_ms};
-                losses_note(machine, &owner, eviction, (uint64_t)(to - at));
+                losses_note(machine, &owner, eviction,
+                            count_unacked(&offsets[i], first + at, first + to));
             }
         }
     }
