@@ -125,11 +125,12 @@ static void end_delivery(struct broker *broker, const struct pop *pop, const str
     struct buf *entry;
     if (broker_drives(broker) && !broker->stopping &&
         proposer_begin(&broker->proposer, 128 + 2 * NAME_MAX_SIZE, &entry) == STATUS_OK) {
+        bool records = machine_has(broker->machine, CAPABILITY_SPARING);
         const struct operation_ack ack = {
             .group = name_slice(&pop->group),
             .topic = name_slice(&pop->topic),
             .count = 1,
-            .deliveries = {{queue->id, popped->offset, popped->pop_ms}},
+            .deliveries = {{queue->id, popped->offset, records ? POP_RELEASED : popped->pop_ms}},
         };
         entry_put_ack(entry, &ack);
         proposer_add(&broker->proposer, &(struct waiter){0});

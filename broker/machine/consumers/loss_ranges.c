@@ -14,12 +14,17 @@ struct range {
 
 /* Paged deliveries count here only if all of a queue's go at once. Otherwise they count when the
  * leader clears them away (apply_ack). */
-static uint64_t deliveries_in(const struct pop_queue *queue, const struct range *range)
+static uint64_t paged_deliveries_in(const struct pop_queue *queue, const struct range *range)
 {
     const struct pop_spill *spill = queue->spill;
     bool drops =
         spill != NULL && spill->last < range->to && range->from == range->queue->offset_first;
-    uint64_t count = drops ? spill->count : 0;
+    return drops ? spill->count : 0;
+}
+
+static uint64_t deliveries_in(const struct pop_queue *queue, const struct range *range)
+{
+    uint64_t count = 0;
     MAP_FOREACH(node, &queue->popped)
     {
         int64_t offset = CONTAINER_OF(node, struct popped, node)->offset;
@@ -28,22 +33,38 @@ static uint64_t deliveries_in(const struct pop_queue *queue, const struct range 
     return count;
 }
 
+/* Paged deliveries of an earlier deletion may be yet to count, so then its times stay covered. */
+static void remember(struct machine *machine, struct topic *topic, struct eviction eviction)
+{
+    struct eviction *last = &topic_history_change(machine, topic)->last_eviction;
+    if (last->rule != NO_LOSS && machine->popped_paged_count > 0 &&
+        !list_empty(&topic->pop_places)) {
+        eviction.first_ms = u64_min(eviction.first_ms, last->first_ms);
+        eviction.last_ms = u64_max(eviction.last_ms, last->last_ms);
+    }
+    *last = eviction;
+}
+
 void losses_note_range(struct machine *machine, const struct queue *queue, int64_t from, int64_t to,
                        struct eviction eviction)
 {
     const struct range range = {queue, from, to, eviction};
-    if (from >= to || eviction.rule == NO_LOSS || !machine_has(machine, CAPABILITY_SPARING)) {
+    if (from >= to || !machine_has(machine, CAPABILITY_SPARING)) {
         return;
     }
-    topic_history_change(machine, queue->topic)->last_eviction = eviction;
-    buf_put(&machine->losses.ranges, &range, sizeof range);
+    if (eviction.rule != NO_LOSS) { // Otherwise only a gap's paged deliveries are yet to count.
+        remember(machine, queue->topic, eviction);
+        buf_put(&machine->losses.ranges, &range, sizeof range);
+    }
     LIST_FOREACH(at, &queue->topic->pop_places)
     {
         const struct pop_place *place = CONTAINER_OF(at, struct pop_place, in_topic);
         const struct pop_queue *popped = pop_queue_of(place, queue->id);
         if (popped != NULL) {
-            losses_note(machine, &(struct work_owner){WORK_MESSAGES, place->group, place->topic},
-                        eviction, deliveries_in(popped, &range));
+            const struct work_owner owner = {WORK_MESSAGES, place->group, place->topic};
+            losses_note(machine, &owner, topic_last_eviction(queue->topic),
+                        paged_deliveries_in(popped, &range));
+            losses_note(machine, &owner, eviction, deliveries_in(popped, &range));
         }
     }
 }

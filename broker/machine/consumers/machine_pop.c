@@ -187,10 +187,13 @@ static bool is_last_delivery(const struct popped *popped, const struct delivery 
            !is_cut(popped);
 }
 
-/* The leader acknowledges what it finds in a gap of history, also if no handle names it. */
-static bool is_released_in_history(const struct popped *popped, const struct delivery *delivery)
+/* The leader acknowledges what it finds in a gap of history, also if no handle names it. From
+ * feature level 7 on it never names one, which tells the loss from a consumer's ACK. */
+static bool is_released_in_history(const struct machine *machine, const struct popped *popped,
+                                   const struct delivery *delivery)
 {
-    return popped->pop_ms == POP_RELEASED && delivery->pop_ms == POP_RELEASED &&
+    return (popped->pop_ms == POP_RELEASED || machine_has(machine, CAPABILITY_SPARING)) &&
+           delivery->pop_ms == POP_RELEASED &&
            popped->offset < queue_local_first(&popped->place->owner->queues[popped->queue_id]);
 }
 
@@ -219,7 +222,8 @@ void apply_ack(struct machine *machine, const struct operation *operation,
         if (is_last_delivery(popped, delivery)) {
             popped_remove(machine, popped);
             result->status = STATUS_OK;
-        } else if (popped != NULL && (is_cut(popped) || is_released_in_history(popped, delivery))) {
+        } else if (popped != NULL &&
+                   (is_cut(popped) || is_released_in_history(machine, popped, delivery))) {
             losses_note(machine, &(struct work_owner){WORK_MESSAGES, ack->group, ack->topic},
                         topic_last_eviction(popped->place->owner), popped->paged.is);
             popped_remove(machine, popped);

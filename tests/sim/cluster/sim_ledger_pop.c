@@ -173,7 +173,8 @@ void ledger_apply_ack(struct ledger_group *group, const struct operation_ack *ac
         const struct delivery *delivery = &ack->deliveries[i];
         struct popped *popped =
             popped_find(group, ack->group, ack->topic, delivery->queue_id, delivery->offset);
-        if (popped != NULL && popped->pop_ms == POP_RELEASED && delivery->pop_ms == POP_RELEASED) {
+        if (popped != NULL && delivery->pop_ms == POP_RELEASED &&
+            (popped->pop_ms == POP_RELEASED || group->feature_level >= FEATURE_LEVEL_7)) {
             popped_drop(group, popped); // The leader has found it in a gap.
         } else if (popped != NULL && popped->pop_ms == delivery->pop_ms) {
             struct told *told = told_find(group, ack->group, ack->topic, delivery);
