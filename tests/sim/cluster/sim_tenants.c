@@ -358,17 +358,29 @@ static void check_rate(size_t group)
     }
 }
 
-static void count_operations(size_t group, struct slice payload)
+static void check_senders(size_t group, const struct replica_entry *entry, struct slice body)
+{
+    for (struct slice rest = body; take(&rest, PASSING_BODY);) {
+        if (all.unwelcome[passing_number(rest)]) {
+            sim_violation("access", "entry %" PRIu64 " of %s has a message of a deleted user",
+                          entry->index, sim_group_name(group));
+        }
+    }
+    for (struct slice rest = body; take(&rest, LIMITED_BODY);) {
+        check_rate(group);
+    }
+}
+
+static void check_operations(size_t group, const struct replica_entry *entry)
 {
     struct entry_reader reader;
     struct operation operation;
-    enum status status = entry_reader_init(&reader, payload);
+    enum status status = entry_reader_init(&reader, entry->payload);
     while (status == STATUS_OK && entry_reader_next(&reader, &operation) == STATUS_OK) {
         all.counts.tallies_saved +=
             operation.type == OPERATION_ITEM && operation.item.key.data[0] == ITEM_TALLY;
-        bool copies = operation.type == OPERATION_PACK_PART; // Its messages were sent earlier.
-        for (struct slice rest = operation.body; !copies && take(&rest, LIMITED_BODY);) {
-            check_rate(group);
+        if (operation.type != OPERATION_PACK_PART) { // Its messages were sent earlier.
+            check_senders(group, entry, operation.body);
         }
     }
 }
@@ -385,13 +397,7 @@ void sim_tenants_on_entry(const struct broker *broker, const struct replica_entr
         sim_violation("access", "entry %" PRIu64 " of %s is an intruder's", entry->index,
                       sim_group_name(group));
     }
-    for (rest = entry->payload; take(&rest, PASSING_BODY);) {
-        if (all.unwelcome[passing_number(rest)]) {
-            sim_violation("access", "entry %" PRIu64 " of %s has a message of a deleted user",
-                          entry->index, sim_group_name(group));
-        }
-    }
-    count_operations(group, entry->payload);
+    check_operations(group, entry);
 }
 
 bool sim_tenants_at_rest(const char **why)
