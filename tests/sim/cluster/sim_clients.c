@@ -49,7 +49,10 @@ static void add(enum sim_client_kind kind, uint32_t count)
 
 static bool is_away(const struct sim_client *client)
 {
-    return (client->kind == SIM_CLIENT_CONSUMER || client->kind == SIM_CLIENT_POPPER) &&
+    // Poppers may leave alone, because another group's backlog would cover what they hold.
+    bool pushers_leave = all.plan->poppers == 0 || all.plan->forgets;
+    return ((client->kind == SIM_CLIENT_CONSUMER && pushers_leave) ||
+            client->kind == SIM_CLIENT_POPPER) &&
            sim_absence_lasts(all.plan);
 }
 
