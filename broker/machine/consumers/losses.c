@@ -1,7 +1,8 @@
 /* The table of losses. Its rows in the store are:
  *
  *   totals   (no further key)         u64 for each kind of work
- *   record   u8 rule, work_key()      u64 count, first time, last time, time and index of deletion
+ *   record   u8 rule, work_key()      u64 count, first time, last time, time and index of the
+ *                                     last deletion, time of the first
  */
 #include "broker/machine/consumers/losses.h"
 
@@ -10,7 +11,7 @@
 
 #include <stdlib.h>
 
-enum { KEY_AT_OWNER = 2, ROW_SIZE = 40, TOTALS_SIZE = 8 * WORK_KINDS };
+enum { KEY_AT_OWNER = 2, ROW_SIZE = 48, TOTALS_SIZE = 8 * WORK_KINDS };
 
 static_assert(KEY_AT_OWNER + WORK_KEY_MAX <= (int)KEY_BYTES_MAX, "a store key holds any owner");
 
@@ -82,6 +83,7 @@ static struct slice record_row(const struct loss *loss, uint8_t row[ROW_SIZE])
     le64_put(row + 16, loss->eviction.last_ms);
     le64_put(row + 24, loss->deleted_ms);
     le64_put(row + 32, loss->index);
+    le64_put(row + 40, loss->began_ms);
     return slice_of(row, ROW_SIZE);
 }
 
@@ -113,6 +115,7 @@ enum status loss_load(struct machine *machine, struct slice key, struct slice va
     loss->eviction.last_ms = le64_get(value.data + 16);
     loss->deleted_ms = le64_get(value.data + 24);
     loss->index = le64_get(value.data + 32);
+    loss->began_ms = le64_get(value.data + 40);
     table->counts[owner.kind]++;
     return STATUS_OK;
 }
@@ -186,6 +189,7 @@ static void record(struct machine *machine, const struct loss *noted)
     const struct key key = key_with_room(table, &noted->owner, noted->eviction.rule);
     struct loss *loss = find_or_add(&table->records, key_slice(&key));
     table->counts[noted->owner.kind] += loss->count == 0;
+    loss->began_ms = loss->count == 0 ? machine->meta.clock_ms : loss->began_ms;
     table->totals[noted->owner.kind] += noted->count;
     grow(loss, noted->eviction, noted->count);
     loss->deleted_ms = machine->meta.clock_ms;

@@ -18,6 +18,7 @@ struct loss {
     struct work_owner owner;
     struct eviction eviction; /* Its times enclose those of all lost messages. */
     uint64_t count;
+    uint64_t began_ms;   /* Of the first deletion. A restore must go back before it. */
     uint64_t deleted_ms; /* When the record last grew. */
     uint64_t index;      /* The log index at which it did. */
     uint8_t key[];       /* private */
