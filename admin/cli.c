@@ -87,6 +87,7 @@ static const struct cli_command *const nouns[] = {
     message_delayed_commands,
     message_resend_commands,
     dlq_commands,
+    loss_commands,
     offset_commands,
     config_commands,
     user_commands,

@@ -172,6 +172,7 @@ extern const struct cli_command txn_send_commands[];
 extern const struct cli_command message_send_commands[];
 extern const struct cli_command message_commands[];
 extern const struct cli_command dlq_commands[];
+extern const struct cli_command loss_commands[];
 extern const struct cli_command offset_commands[];
 extern const struct cli_command bench_commands[];
 extern const struct cli_command profile_commands[];

@@ -88,6 +88,8 @@ static const struct {
     {"dlq show", "billing"},
     {"dlq replay", "billing --topic orders"},
     {"dlq purge", "billing --older-than 7d --yes"},
+    {"loss list", "--group billing"},
+    {"loss dismiss", "--all --dry-run"},
     {"offset reset", "-g billing -T orders --time '15m ago'"},
     {"config list", ""},
     {"config get", "fileReservedTime"},

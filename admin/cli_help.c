@@ -12,7 +12,7 @@ void help_overview(FILE *out)
         {"Find out what is wrong", "doctor, cluster status, support-bundle"},
         {"Send and read messages", "message"},
         {"Manage topics", "topic"},
-        {"Manage consumers", "group, offset, dlq"},
+        {"Manage consumers", "group, offset, dlq, loss"},
         {"Resolve transactions", "txn, producer"},
         {"Set up and restart", "cluster, node, leader, config, agent"},
         {"Grow and shrink", "broker-group, operation"},

@@ -1,6 +1,7 @@
 /* raftmq dlq: the commands, and which letters they are about. */
 #include "admin/commands/admin_dlq.h"
 
+#include "admin/format/deadline.h"
 #include "common/base/clock.h"
 #include "common/remoting/properties.h"
 
@@ -117,7 +118,7 @@ const struct cli_command dlq_commands[] = {
         .arguments = "",
         .summary = "List consumer groups with unresolved dead-letter messages",
         .notes = "In a queue with more than 1000 messages, the count may include messages that\n"
-                 "were replayed out of order (EXACT: no).\n",
+                 "were replayed out of order (EXACT: no).\n" DEADLINE_NOTES,
         .flags = list_flags,
         .options_size = sizeof(struct dlq_list_options),
         .run = run_dlq_list,

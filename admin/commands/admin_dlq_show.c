@@ -1,9 +1,12 @@
 /* raftmq dlq list and show. */
+#include "admin/cluster/metadata/inventory.h"
 #include "admin/commands/admin_dlq.h"
+#include "admin/format/deadline.h"
 #include "admin/format/message_json.h"
 #include "common/base/clock.h"
 #include "common/remoting/body_topic.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 
@@ -11,11 +14,9 @@
 
 enum { LOOK_AT_MAX = 1000 }; /* Letters of a queue that `list` looks at one by one. */
 
-static const struct column list_columns[] = {{"GROUP", "group"},
-                                             {"LETTERS", "letters"},
-                                             {"EXACT", "exact"},
-                                             {"AGE", "age"},
-                                             {"OLDEST", "oldestTime"}};
+static const struct column list_columns[] = {{"GROUP", "group"},       {"LETTERS", "letters"},
+                                             {"EXACT", "exact"},       {"AGE", "age"},
+                                             {"OLDEST", "oldestTime"}, {"KEPT UNTIL", "keptUntil"}};
 
 static const struct column letter_columns[] = {{"LETTER", "letter"},       {"STATE", "state"},
                                                {"TOPIC", "originTopic"},   {"KEYS", "keys"},
@@ -112,6 +113,21 @@ static enum cli_exit count_as_allowed(struct cli *cli, const struct letter_queue
     return CLI_OK;
 }
 
+/* Apache and older releases give no deadline, and the list is worth showing without one. */
+static void add_deadline(const struct cli *cli, const struct letter_queue *queue, json_t *row)
+{
+    struct cli quiet = cli_quiet(cli);
+    struct command request;
+    json_t *usage = NULL;
+    command_init_request(&request, REQUEST_RAFTMQ_TOPIC_USAGE, 1);
+    command_add(&request, "topic", name_slice(&queue->topic));
+    if (queue->mark < queue->next &&
+        ask_if_supported(&quiet, queue->broker, &request, &usage) == CLI_OK) {
+        deadline_keep_earlier(row, json_array_get(json_object_get(usage, "topics"), 0));
+    }
+    json_decref(usage);
+}
+
 static enum cli_exit count_group(struct cli *cli, struct fan_out *fan, const char *group,
                                  json_t *rows)
 {
@@ -131,6 +147,9 @@ static enum cli_exit count_group(struct cli *cli, struct fan_out *fan, const cha
                                         (json_int_t)count.letters, "exact", count.exact,
                                         "oldestTime", (json_int_t)count.oldest_ms, "ageMs", age_ms,
                                         "age", json_duration(age_ms)));
+    }
+    for (size_t i = 0; code == CLI_OK && count.letters > 0 && i < queues.count; i++) {
+        add_deadline(cli, &queues.queues[i], json_array_get(rows, json_array_size(rows) - 1));
     }
     letter_queues_close(&queues);
     return code;
@@ -166,6 +185,7 @@ enum cli_exit run_dlq_list(struct cli *cli, const void *opaque, char **arguments
         return code;
     }
     output_sort(rows, list_columns, 1);
+    deadlines_add_text(cli, rows);
     output_rows(cli, rows, list_columns, OUTPUT_COUNT(list_columns));
     return CLI_OK;
 }

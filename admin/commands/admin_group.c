@@ -6,6 +6,7 @@
 #include "admin/commands/clients/admin_group_list.h"
 #include "admin/commands/clients/group_health.h"
 #include "admin/findings/diagnosis.h"
+#include "admin/format/deadline.h"
 #include "admin/format/output.h"
 #include "admin/format/output_version.h"
 #include "common/remoting/attributes/group_attributes.h"
@@ -24,7 +25,8 @@ static const struct column queue_columns[] = {{"TOPIC", "topic"},
                                               {"LAG", "lag"},
                                               {"LAST CONSUMED", "consumedTime"},
                                               {"OLDEST UNREAD", "lagAge"},
-                                              {"OWNER", "owner"}};
+                                              {"OWNER", "owner"},
+                                              {"KEPT UNTIL", "keptUntil"}};
 
 static const struct column member_columns[] = {
     {"CLIENT", "clientId"},   {"ADDRESS", "clientAddr"},
@@ -187,6 +189,7 @@ static void add_totals(json_t *result, int64_t lag)
     json_t *oldest = NULL;
     json_array_foreach(json_object_get(result, "queues"), i, row)
     {
+        deadline_keep_earlier(result, row);
         json_t *age = json_object_get(row, "lagMs");
         if (age != NULL && json_integer_value(age) >= json_integer_value(oldest)) {
             oldest = age;
@@ -249,6 +252,7 @@ static void print(struct cli *cli, json_t *result)
     }
     diagnosis_print(cli->out, json_object_get(result, "findings"));
     fputc('\n', cli->out);
+    deadlines_add_text(cli, queues);
     output_table(cli->out, queues, queue_columns, OUTPUT_COUNT(queue_columns));
     if (json_array_size(members) > 0) {
         fputc('\n', cli->out);
@@ -373,7 +377,8 @@ const struct cli_command group_commands[] = {
         .arguments = "GROUP",
         .summary = "Show a consumer group's state, findings, offsets, lag and members",
         .notes = "OWNER is the member that last pulled from the queue or reported progress in it.\n"
-                 "Consumers that pop share their queues.\n",
+                 "Consumers that pop share their queues.\n" DEADLINE_NOTES
+                 "It is the same for all queues of a topic in one broker group.\n",
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_describe,

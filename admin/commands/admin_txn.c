@@ -4,6 +4,7 @@
  * that group's log. */
 #include "admin/cluster/messages/transactions.h"
 #include "admin/cluster/requests/fan_out.h"
+#include "admin/format/deadline.h"
 #include "admin/format/message_json.h"
 #include "admin/format/output.h"
 #include "admin/format/time_text.h"
@@ -80,9 +81,10 @@ static const struct cli_flag commit_flags[] = {
 };
 
 static const struct column columns[] = {
-    {"TRANSACTION", "id"},  {"STATE", "state"},     {"AGE", "age"},
-    {"CHECKS", "attempts"}, {"NEXT CHECK", "next"}, {"PRODUCER GROUP", "producerGroup"},
-    {"TOPIC", "topic"},     {"QUEUE", "queueId"},   {"WHY", "why"},
+    {"TRANSACTION", "id"},       {"STATE", "state"},     {"AGE", "age"},
+    {"CHECKS", "attempts"},      {"NEXT CHECK", "next"}, {"PRODUCER GROUP", "producerGroup"},
+    {"TOPIC", "topic"},          {"QUEUE", "queueId"},   {"WHY", "why"},
+    {"KEPT UNTIL", "keptUntil"},
 };
 
 /* What an operator needs to find each transaction in the producer's database. */
@@ -164,6 +166,7 @@ static enum cli_exit run_list(struct cli *cli, const void *options, char **argum
     if (fan_has_result(&fan) && selects_by_check(options)) {
         output_rows(cli, json_incref(rows), lookup_columns, OUTPUT_COUNT(lookup_columns));
     } else if (fan_has_result(&fan)) {
+        deadlines_add_text(cli, rows);
         output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
     }
     json_decref(rows);
@@ -474,7 +477,7 @@ const struct cli_command txn_commands[] = {
         .summary = "List transactions and why they are undecided",
         .notes = "`--state rolledback` shows the outcomes of the last 30 minutes at most.\n"
                  "`--state rolledback-by-check` shows what check-backs rolled back and\n"
-                 "`txn resend` can still deliver, as far back as the log reaches.\n",
+                 "`txn resend` can still deliver, as far back as the log reaches.\n" DEADLINE_NOTES,
         .flags = list_flags,
         .defaults = &list_defaults,
         .options_size = sizeof list_defaults,

@@ -1,6 +1,7 @@
 #include "admin/findings/application_judge.h"
 
 #include "admin/findings/finding.h"
+#include "admin/findings/unfinished_evidence.h"
 #include "admin/format/output.h"
 #include "common/base/min_max.h"
 #include "common/remoting/diagnosis/observations.h"
@@ -50,6 +51,8 @@ static const enum finding_code codes[OBSERVATION_KINDS] = {
     SAME(TRANSACTIONS_EXPIRED),
     SAME(TRANSACTIONS_CONTRADICTED),
     SAME(CHECKER_PREMATURE),
+    SAME(UNFINISHED_AT_RISK),
+    SAME(UNFINISHED_LOST),
     [OBSERVED_GROUP_MISSING] = FINDING_CONSUMER_GROUP_MISSING,
     [OBSERVED_FEW_QUEUES] = FINDING_CONSUMERS_IDLE,
     [OBSERVED_NO_MATCH] = FINDING_FILTER_MATCHES_NOTHING,
@@ -169,6 +172,10 @@ static void gather(struct judge *judge, const json_t *report)
         if (json_object_get(report, "broker") != NULL && kind != OBSERVED_TOPIC_MISSING) {
             json_object_set_new(evidence, "brokers",
                                 json_pack("[O]", json_object_get(report, "broker")));
+        }
+        if (kind == OBSERVED_MESSAGES_MISSED) {
+            const json_t *topic = json_array_get(json_object_get(observation, "topics"), 0);
+            evidence_name_backlog(evidence, json_string_value(topic));
         }
         subject_of(observation, subject);
         bool unproven = json_is_true(json_object_get(observation, "unproven"));
@@ -308,6 +315,21 @@ static void conclude(const struct judge *judge, enum observation_kind kind, json
     }
 }
 
+static void conclude_work(json_t *subjects, enum finding_code code, json_t *findings)
+{
+    size_t count = 0;
+    const char *subject;
+    json_t *observations;
+    json_object_foreach(subjects, subject, observations)
+    {
+        if (count++ < APPLICATION_SUBJECTS_MAX) {
+            finding_add(findings, code, subject,
+                        code == FINDING_UNFINISHED_LOST ? evidence_of_loss(observations)
+                                                        : evidence_of_risk(observations));
+        }
+    }
+}
+
 void application_judge(const struct application_facts *facts, json_t *findings)
 {
     struct judge judge = {.facts = facts,
@@ -321,7 +343,11 @@ void application_judge(const struct application_facts *facts, json_t *findings)
         gather(&judge, json_array_get(facts->reports, i));
     }
     for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
-        conclude(&judge, kind, judge.subjects[kind], codes[kind], findings);
+        if (kind == OBSERVED_UNFINISHED_AT_RISK || kind == OBSERVED_UNFINISHED_LOST) {
+            conclude_work(judge.subjects[kind], codes[kind], findings);
+        } else {
+            conclude(&judge, kind, judge.subjects[kind], codes[kind], findings);
+        }
     }
     conclude(&judge, OBSERVED_TRANSACTIONS_CONTRADICTED, judge.unproven,
              FINDING_TRANSACTIONS_UNPROVEN, findings);

@@ -19,6 +19,7 @@
 #include "admin/findings/cluster_table.h"
 #include "admin/findings/storage_table.h"
 #include "admin/findings/trend_table.h"
+#include "admin/findings/unfinished_table.h"
 #include "common/base/check.h"
 
 #include <jansson.h>
@@ -35,11 +36,12 @@ enum severity {
 
 /* X(name, code, severity, check, text, remedy). Codes never change. */
 #define FINDING_TABLE(X)                                                                           \
-    CLUSTER_FINDINGS(X) STORAGE_FINDINGS(X) TREND_FINDINGS(X) APPLICATION_FINDINGS(X)
+    CLUSTER_FINDINGS(X)                                                                            \
+    STORAGE_FINDINGS(X) TREND_FINDINGS(X) APPLICATION_FINDINGS(X) UNFINISHED_FINDINGS(X)
 
 /* X(symptom, cause, key): a symptom is folded into a cause if their evidence shares a value of the
  * member `key`, which may be a list in either. If `key` is NULL, the symptom is always folded. */
-#define FOLD_TABLE(X) CLUSTER_FOLDS(X) STORAGE_FOLDS(X) APPLICATION_FOLDS(X)
+#define FOLD_TABLE(X) CLUSTER_FOLDS(X) STORAGE_FOLDS(X) APPLICATION_FOLDS(X) UNFINISHED_FOLDS(X)
 
 enum finding_code {
 #define FINDING_NAME(name, ...) FINDING_##name,

@@ -4,6 +4,7 @@
 #define BROKER_HOST_GROUP_FEED_H
 
 #include "broker/core/broker.h"
+#include "broker/core/observe/work_figures.h"
 #include "broker/core/stats/meters.h"
 #include "broker/features/backup/backup.h"
 #include "broker/features/lite/lite.h"
@@ -28,6 +29,7 @@ struct group_sample {
     uint64_t elections;
     uint64_t oldest_pending_ms; /* The age of the oldest pending transaction. */
     uint64_t contradicted;
+    struct work_figures work;
     uint64_t topics;
     uint64_t consumer_groups;
     uint64_t popped;

@@ -43,11 +43,16 @@ static const struct family {
      "Time to write and sync the log."},
     {"raftmq_transactions_pending", LEADER, NUMBER, AT(machine.pending), "Undecided transactions."},
     {"raftmq_transactions_expired", LEADER, NUMBER, AT(machine.expired),
-     "Transactions that wait for an operator."},
+     "Undecided transactions that are no longer checked."},
+    {"raftmq_transactions_awaiting_operator", LEADER, NUMBER, AT(work.awaiting_operator),
+     "Expired transactions, except those whose checker said rollback."},
     {"raftmq_transactions_contradicted", LEADER, NUMBER, AT(contradicted),
      "Transactions whose final outcome a later decision contradicts."},
     {"raftmq_transaction_oldest_pending_age_seconds", LEADER, MILLISECONDS, AT(oldest_pending_ms),
      "Age of the transaction that has been pending longest."},
+    {"raftmq_transaction_oldest_in_doubt_age_seconds", LEADER, MILLISECONDS,
+     AT(work.oldest_in_doubt_ms),
+     "Age of the oldest pending transaction whose checker has not said rollback."},
     {"raftmq_transaction_commits_total", OPEN, NUMBER, AT(machine.commits),
      "Committed transactions (replicated)."},
     {"raftmq_transaction_rollbacks_total", OPEN, NUMBER, AT(machine.rollbacks),
@@ -70,6 +75,10 @@ static const struct family {
      "Log frames repaired from another replica."},
     {"raftmq_early_deleted_messages_total", OPEN, NUMBER, AT(early.messages),
      "Messages deleted early because disks were full (replicated)."},
+    {"raftmq_spared_bytes", LEADER, NUMBER, AT(work.spared_bytes),
+     "Estimated size of the unfinished messages that are kept beyond the retention."},
+    {"raftmq_spared_limit_bytes", LEADER, NUMBER, AT(work.spared_limit_bytes),
+     "Space for unfinished work; 0 if retention spares none."},
     {"raftmq_history_packs", LEADER, NUMBER, AT(packs.packs), "Packs of history."},
     {"raftmq_history_store_bytes", LEADER, NUMBER, AT(packs.store_bytes),
      "Size of the packs in each replica's store."},
@@ -153,6 +162,18 @@ static const struct family {
      "Requests that got an error response."},
     {"raftmq_access_denials_total", OPEN, NUMBER, AT(broker.denials),
      "Requests denied by access control."},
+};
+
+/* Each of these fields is an array of uint64_t, by enum work_kind. */
+static const struct family work_families[] = {
+    {"raftmq_unfinished_at_risk", LEADER, NUMBER, AT(work.at_risk),
+     "Messages or transactions in backlogs that have used half of their time."},
+    {"raftmq_unfinished_deadline_timestamp_seconds", LEADER, MILLISECONDS, AT(work.deadline_ms),
+     "When retention can delete the first of those; 0 if there is none."},
+    {"raftmq_unfinished_lost_total", OPEN, NUMBER, AT(work.lost_total),
+     "Messages or transactions that retention deleted unfinished (replicated)."},
+    {"raftmq_unfinished_lost_undismissed", LEADER, NUMBER, AT(work.lost),
+     "Of those, the awaited ones that no operator has dismissed."},
 };
 
 static const struct named_family {
@@ -252,6 +273,21 @@ static void put_family(struct scrape *scrape, const struct family *family)
         if (is_in_scope(family->scope, sample)) {
             select_group(scrape, i);
             put_field(&scrape->writer, family->shape, (const char *)sample + family->offset);
+        }
+    }
+}
+
+static void put_work_family(struct scrape *scrape, const struct family *family)
+{
+    prometheus_family(&scrape->writer, family->name, family->help);
+    for (size_t i = 0; i < scrape->group_count; i++) {
+        const struct group_sample *sample = &scrape->samples[i];
+        for (enum work_kind kind = 0; is_in_scope(family->scope, sample) && kind < WORK_KINDS;
+             kind++) {
+            select_group(scrape, i);
+            prometheus_label(&scrape->writer, "kind", slice_text(work_kind_name(kind)));
+            put_field(&scrape->writer, family->shape,
+                      (const char *)sample + family->offset + (kind * sizeof(uint64_t)));
         }
     }
 }
@@ -522,6 +558,9 @@ void metrics_write(struct readings *readings, struct buf *out)
     prometheus_process(&scrape.writer, readings->started_ms);
     for (size_t i = 0; i < COUNT(families); i++) {
         put_family(&scrape, &families[i]);
+    }
+    for (size_t i = 0; i < COUNT(work_families); i++) {
+        put_work_family(&scrape, &work_families[i]);
     }
     prometheus_family(&scrape.writer, "raftmq_replica_lag_entries",
                       "Log entries that a follower has not acknowledged.");

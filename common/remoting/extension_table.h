@@ -249,7 +249,15 @@
         "Deletes its messages; returns `messages`, `remaining` and `waiting`")                     \
     SERVED(TOPIC_USAGE, 7261, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_topic_usage,           \
         "optional `topic`",                                                                        \
-        "Returns `topics`, each with its retention, messages and bytes")                           \
+        "Returns `topics`, each with its retention, messages and bytes. A topic with unresolved "  \
+        "dead letters also has `deadlineTime`")                                                    \
+    SERVED(LOSS_LIST, 7262, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_loss_list,               \
+        "optional `group`, `topic`",                                                               \
+        "Returns the records of [lost work](unfinished.md) as `losses`, and the log's `index`")    \
+    SERVED(LOSS_DISMISS, 7263, LEADER, ACL_UPDATE, CLUSTER, NOTHING, 0, process_loss_dismiss,      \
+        "`index` from LOSS_LIST, optional `group`, `topic`",                                       \
+        "Removes the matching records that have not grown since. Returns the matching ones "       \
+        "that remain, as LOSS_LIST does")                                                          \
     SERVED(SUMMARY, 7280, LEADER, ACL_GET | ACL_LIST, STORED, NOTHING, 0, process_summary,         \
         "`table` (topics, groups or lags), optional `raftmqPage`",                                 \
         "Returns one page of `rows`, and in `next` the `raftmqPage` of the following one. "        \

@@ -179,15 +179,16 @@ groups:
         annotations:
           summary: "Node {{ $labels.member }} found corrupt data in {{ $labels.node_id }}. Check its disk."
 
+      # In these two rules, the metric after `or` serves nodes before release 0.7.
       - alert: RaftmqTransactionStuck
-        expr: max by (cluster, node_id) (raftmq_transaction_oldest_pending_age_seconds) > 300
+        expr: max by (cluster, node_id) (raftmq_transaction_oldest_in_doubt_age_seconds or raftmq_transaction_oldest_pending_age_seconds) > 300
         for: 1m
         labels: {severity: warning, finding: transactions-undecided}
         annotations:
           summary: "A transaction in {{ $labels.node_id }} is undecided after 5 minutes. The console shows why."
 
       - alert: RaftmqTransactionsExpired
-        expr: max by (cluster, node_id) (raftmq_transactions_expired) > 0
+        expr: max by (cluster, node_id) (raftmq_transactions_awaiting_operator or raftmq_transactions_expired) > 0
         for: 1m
         labels: {severity: critical, finding: transactions-expired}
         annotations:
@@ -212,6 +213,19 @@ groups:
         labels: {severity: warning, finding: dead-letters}
         annotations:
           summary: "{{ $labels.consumer_group }} has dead-letter messages. Replay or purge them."
+
+      - alert: RaftmqUnfinishedAtRisk
+        expr: min by (cluster, kind) (raftmq_unfinished_deadline_timestamp_seconds > 0)
+        for: 1m
+        labels: {severity: warning, finding: unfinished-at-risk}
+        annotations:
+          summary: "Retention in {{ $labels.cluster }} can delete unfinished work ({{ $labels.kind }}) from about {{ $value | humanizeTimestamp }}. Run raftmq doctor."
+
+      - alert: RaftmqUnfinishedLost
+        expr: sum by (cluster, kind) (raftmq_unfinished_lost_undismissed) > 0
+        labels: {severity: critical, finding: unfinished-lost}
+        annotations:
+          summary: "Retention in {{ $labels.cluster }} has deleted unfinished work ({{ $labels.kind }}). Run raftmq loss list."
 
       - alert: RaftmqAccessDenials
         expr: sum by (cluster) (rate(raftmq_access_denials_total[5m])) > 1

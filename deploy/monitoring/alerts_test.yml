@@ -497,3 +497,47 @@ tests:
           - exp_labels: {severity: critical, finding: bound-reached, instance: "mq1:10915", node_id: "broker-a", bound: "connections"}
             exp_annotations:
               summary: "mq1:10915 has reached its bound of connections. Run raftmq doctor."
+
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_unfinished_deadline_timestamp_seconds{cluster="c",node_id="broker-a",member="1",kind="messages"}'
+        values: 0x9 86400x30
+      - series: 'raftmq_unfinished_deadline_timestamp_seconds{cluster="c",node_id="broker-b",member="1",kind="messages"}'
+        values: 0x40
+    alert_rule_test:
+      - {alertname: RaftmqUnfinishedAtRisk, eval_time: 10m, exp_alerts: []}
+      - alertname: RaftmqUnfinishedAtRisk
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, finding: unfinished-at-risk, cluster: "c", kind: "messages"}
+            exp_annotations:
+              summary: "Retention in c can delete unfinished work (messages) from about 1970-01-02 00:00:00 +0000 UTC. Run raftmq doctor."
+
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_unfinished_lost_undismissed{cluster="c",node_id="broker-a",member="1",kind="messages"}'
+        values: 0x9 1x9 0x9
+    alert_rule_test:
+      - {alertname: RaftmqUnfinishedLost, eval_time: 9m, exp_alerts: []}
+      - alertname: RaftmqUnfinishedLost
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, finding: unfinished-lost, cluster: "c", kind: "messages"}
+            exp_annotations:
+              summary: "Retention in c has deleted unfinished work (messages). Run raftmq loss list."
+      - {alertname: RaftmqUnfinishedLost, eval_time: 20m, exp_alerts: []}
+
+  # Transactions whose checker said rollback raise no alert.
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_transactions_expired{cluster="c",node_id="broker-a",member="1"}'
+        values: 3x20
+      - series: 'raftmq_transactions_awaiting_operator{cluster="c",node_id="broker-a",member="1"}'
+        values: 0x20
+      - series: 'raftmq_transaction_oldest_pending_age_seconds{cluster="c",node_id="broker-a",member="1"}'
+        values: 900x20
+      - series: 'raftmq_transaction_oldest_in_doubt_age_seconds{cluster="c",node_id="broker-a",member="1"}'
+        values: 0x20
+    alert_rule_test:
+      - {alertname: RaftmqTransactionsExpired, eval_time: 15m, exp_alerts: []}
+      - {alertname: RaftmqTransactionStuck, eval_time: 15m, exp_alerts: []}

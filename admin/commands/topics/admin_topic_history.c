@@ -46,7 +46,8 @@ static const struct column usage_columns[] = {{"TOPIC", "topic"},
                                               {"MESSAGES", "messages"},
                                               {"LOG-BYTES", "logBytes"},
                                               {"STORE-BYTES", "storeBytes"},
-                                              {"ARCHIVE-BYTES", "archiveBytes"}};
+                                              {"ARCHIVE-BYTES", "archiveBytes"},
+                                              {"SPARED-BYTES", "sparedBytes"}};
 
 /* Sets *object to the response's JSON body, which the caller frees. With `once`, the request is not
  * retried after an unknown outcome. */
@@ -208,7 +209,9 @@ const struct cli_command topic_history_commands[] = {
         .summary = "Show the retention and the bytes of topics",
         .notes =
             "The bytes are those of one replica: in its log, in its store and in the archive.\n"
-            "They include deleted messages whose space is not yet free.\n",
+            "They include deleted messages whose space is not yet free.\n"
+            "SPARED-BYTES estimates the part that is kept beyond the retention, because it is\n"
+            "unfinished.\n",
         .flags = usage_flags,
         .options_size = sizeof(struct usage_options),
         .arguments_max = 1,

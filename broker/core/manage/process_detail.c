@@ -1,10 +1,12 @@
 /* RAFTMQ_GROUP_DETAIL (7281) and RAFTMQ_TOPIC_DETAIL (7282): what RocketMQ's statistics leave out.
  * See docs/reference/requests.md. */
 #include "broker/core/access/access.h"
+#include "broker/core/backlogs/backlogs.h"
 #include "broker/core/broker.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/manage/summary.h"
 #include "broker/core/observe/progress_watch.h"
+#include "broker/core/stats/deadline_json.h"
 #include "broker/core/stats/delivered.h"
 #include "broker/core/stats/group_figures.h"
 #include "broker/core/stats/queue_owners.h"
@@ -67,7 +69,7 @@ static void put_owner(struct detail *detail, const struct client_group *consumer
     }
 }
 
-static void put_age(struct detail *detail, const struct queue *queue)
+static void put_age(struct detail *detail, const struct queue *queue, const struct backlog *backlog)
 {
     struct broker *broker = detail->broker;
     int64_t offset = group_oldest_unread(broker, detail->name, queue);
@@ -76,6 +78,10 @@ static void put_age(struct detail *detail, const struct queue *queue)
         json_member_int(&detail->json, "lagMs", 0);
     } else if (detail->ages++ < AGES_MAX && queued_age_ms(broker, queue, offset, &age_ms)) {
         json_member_int(&detail->json, "lagMs", age_ms);
+    }
+    if (offset < queue->offset_next && backlog != NULL) {
+        deadline_put(&detail->json, backlog_deadline_ms(broker, backlog), backlog->life.rule,
+                     broker_now_ms(broker));
     }
 }
 
@@ -92,12 +98,14 @@ static void put_queues(void *context, struct slice group, struct slice name, int
     const struct topic *topic = machine_topic_find(detail->broker->machine, name);
     const struct client_group *consumers =
         channels_group(&detail->broker->channels, MEMBER_CONSUMER, group);
+    const struct backlog *backlog =
+        backlog_find(detail->broker, &(struct work_owner){WORK_MESSAGES, group, name});
     int32_t count = topic == NULL ? 0 : topic_readable_count(topic);
     for (int32_t id = 0; id < count && detail->queues++ < QUEUES_MAX; id++) {
         json_begin(&detail->json, '{');
         json_member_text(&detail->json, "topic", name);
         json_member_int(&detail->json, "queue", id);
-        put_age(detail, &topic->queues[id]);
+        put_age(detail, &topic->queues[id], backlog);
         if (consumers != NULL) {
             put_owner(detail, consumers, &topic->queues[id]);
         }

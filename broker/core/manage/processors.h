@@ -37,6 +37,9 @@ enum status process_recover(struct broker *broker, struct request *request);
 enum status process_all_producers(struct broker *broker, struct request *request);
 enum status process_consumer_connections(struct broker *broker, struct request *request);
 enum status process_producer_connections(struct broker *broker, struct request *request);
+/* process_losses.c */
+enum status process_loss_list(struct broker *broker, struct request *request);
+enum status process_loss_dismiss(struct broker *broker, struct request *request);
 /* process_observations.c */
 enum status process_observations(struct broker *broker, struct request *request);
 /* process_summary.c */

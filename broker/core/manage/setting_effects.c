@@ -2,6 +2,8 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/metadata/retention.h"
+#include "broker/machine/state/feature.h"
+#include "common/base/min_max.h"
 #include "common/base/settings/config_value.h"
 
 #include <inttypes.h>
@@ -12,11 +14,29 @@ struct outlook {
 };
 
 static void put_effect(struct buf *out, const char *before, enum config_type type, uint64_t number,
-                       const char *after)
+                       const char *after, const char *exception)
 {
     buf_printf(out, ",\"effect\":\"%s", before);
     config_value_words(type, (int64_t)number, out);
-    buf_printf(out, "%s\"", after);
+    buf_printf(out, "%s%s\"", after, exception);
+}
+
+static void annotate_sparing(const struct live_settings *live, enum live_key key, struct buf *out)
+{
+    if (live_spare_ms(live) == 0) {
+        buf_printf(
+            out, ",\"effect\":\"%s\"",
+            key == LIVE_SPARE_MS
+                ? "retention deletes unfinished work too, including any that it has spared so far"
+                : "it has no effect while unfinishedReservedTimeMs is 0");
+    } else if (key == LIVE_SPARE_MS) {
+        put_effect(out, "unfinished work is spared up to an age of ", CONFIG_MS,
+                   u64_max(live_spare_ms(live), live_retention_ms(live)),
+                   ", if it fits unfinishedDiskRatio", "; a topic's own retention still applies");
+    } else {
+        put_effect(out, "beyond ", CONFIG_PERCENT, live_spare_ratio(live),
+                   " of the disk, the largest backlogs are no longer spared", "");
+    }
 }
 
 static void annotate(const void *context, enum live_key key, struct buf *out)
@@ -28,28 +48,34 @@ static void annotate(const void *context, enum live_key key, struct buf *out)
         broker->settings->archive.enabled && !broker->settings->archive.options.read_only;
     uint64_t age_ms = live_retention_ms(live);
     uint64_t size = live_log_size_max(live);
+    bool spares = live_spare_ms(live) != 0 && machine_has(broker->machine, CAPABILITY_SPARING);
+    const char *spared = spares ? "; unfinished work is spared within its limits" : "";
     if ((key == LIVE_RESERVED_HOURS || key == LIVE_RESERVED_MS) && age_ms != 0) {
         put_effect(out, "messages older than ", CONFIG_MS, age_ms,
                    archives
                        ? " are deleted, archived ones too, unless their topic keeps them longer"
-                       : " are deleted, unless their topic keeps them longer");
+                       : " are deleted, unless their topic keeps them longer",
+                   spared);
         buf_printf(out, ",\"dueBytes\":%" PRIu64, retention_due_size(broker, age_ms, 0));
     } else if (key == LIVE_LOG_SIZE_MAX && size != 0) {
         put_effect(out, "the oldest messages beyond ", CONFIG_BYTES, size,
                    archives ? " of a broker group's log are kept only in the archive"
-                            : " of a broker group's log are deleted");
+                            : " of a broker group's log are deleted",
+                   archives ? "" : spared);
         buf_printf(out, ",\"dueBytes\":%" PRIu64, retention_due_size(broker, 0, size));
     } else if ((key == LIVE_FORCED || key == LIVE_FORCED_RATIO) &&
                live_disk_ratio_forced(live) != 0) {
         put_effect(out, "the oldest messages are deleted while the disks are more than ",
-                   CONFIG_PERCENT, live_disk_ratio_forced(live), " full");
+                   CONFIG_PERCENT, live_disk_ratio_forced(live), " full", spared);
     } else if (key == LIVE_RETENTION_PAUSED && !live_retention_paused(live) && age_ms != 0) {
         put_effect(out, "messages older than ", CONFIG_MS, age_ms,
-                   " are deleted, and those beyond their topic's own retention");
+                   " are deleted, and those beyond their topic's own retention", spared);
         buf_printf(out, ",\"dueBytes\":%" PRIu64, retention_due_size(broker, age_ms, 0));
     } else if (key == LIVE_TRANSACTION_AGE_MAX) {
         put_effect(out, "undecided transactions older than ", CONFIG_MS,
-                   live_transaction_age_max_ms(live), " expire");
+                   live_transaction_age_max_ms(live), " expire", "");
+    } else if (key == LIVE_SPARE_MS || key == LIVE_SPARE_RATIO) {
+        annotate_sparing(live, key, out);
     }
 }
 

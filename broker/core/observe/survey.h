@@ -52,6 +52,7 @@ void survey_mistyped_topics(struct survey *survey);
 void survey_read_only_topics(struct survey *survey);
 void survey_consumers(struct survey *survey);
 void survey_dead_letters(struct survey *survey);
+void survey_unfinished(struct survey *survey);
 /* Reports on transactions. It may need rows that are not in memory, so it must run within
  * store_attempt(). */
 void survey_transactions(struct survey *survey);

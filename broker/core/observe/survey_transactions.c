@@ -5,9 +5,12 @@
 #include "broker/core/txn/txn_service.h"
 #include "broker/machine/transactions/contradictions.h"
 #include "broker/machine/transactions/transaction_states.h"
+#include "common/base/min_max.h"
+#include "common/base/scoped.h"
 
 enum {
-    SAMPLES_MAX = 8, /* The most pending transactions examined per producer group. */
+    SAMPLES_MAX = 8,   /* The most pending transactions examined per producer group. */
+    DENIED_MAX = 4096, /* The most that are passed over because their checker said "rollback". */
     UNDECIDED_CHECKS = 3,
     RECORDS_MAX = 64,
 };
@@ -53,9 +56,37 @@ static enum observation_kind diagnose(const struct survey *survey, const struct 
         bool overdue = half->due.due + survey->delay_ms <= broker_now_ms(broker);
         return found && overdue ? OBSERVED_PRODUCERS_OFFLINE : OBSERVATION_KINDS;
     }
-    return half->attempts >= UNDECIDED_CHECKS && !transaction_had_provisional_rollback(half)
-               ? OBSERVED_TRANSACTIONS_UNDECIDED
-               : OBSERVATION_KINDS;
+    return half->attempts >= UNDECIDED_CHECKS ? OBSERVED_TRANSACTIONS_UNDECIDED : OBSERVATION_KINDS;
+}
+
+/* Finds the transactions that are due first, except those whose checker has said "rollback". Short
+ * jobs leave many of those, and they must not hide one that is in doubt. */
+static uint32_t take_samples(struct survey *survey, const struct producer_group *group,
+                             const struct transaction *samples[SAMPLES_MAX])
+{
+    const struct machine *machine = survey->broker->machine;
+    uint32_t count = machine_transactions_due(machine, group, UINT64_MAX - 1, SAMPLES_MAX, samples);
+    bool denied = false;
+    for (uint32_t i = 0; i < count; i++) {
+        denied |= transaction_is_denied(samples[i]);
+    }
+    if (!denied) {
+        return count;
+    }
+    uint32_t max = (uint32_t)u64_min(group->pending_count, DENIED_MAX);
+    SCOPED(buf_close) struct buf space = {0};
+    const struct transaction **due =
+        (const struct transaction **)(void *)buf_extend(&space, max * sizeof(void *));
+    uint32_t found = survey_spend(survey, max)
+                         ? machine_transactions_due(machine, group, UINT64_MAX - 1, max, due)
+                         : 0;
+    count = 0;
+    for (uint32_t i = 0; i < found && count < SAMPLES_MAX; i++) {
+        if (!transaction_is_denied(due[i])) {
+            samples[count++] = due[i];
+        }
+    }
+    return count;
 }
 
 static void survey_pending(struct survey *survey, const struct producer_group *group)
@@ -65,9 +96,7 @@ static void survey_pending(struct survey *survey, const struct producer_group *g
     const struct transaction *samples[SAMPLES_MAX];
     size_t cost = group->schedules.count + (producers == NULL ? 1 : producers->member_count);
     uint32_t count =
-        survey_spend(survey, SAMPLES_MAX * cost)
-            ? machine_transactions_due(broker->machine, group, UINT64_MAX - 1, SAMPLES_MAX, samples)
-            : 0;
+        survey_spend(survey, SAMPLES_MAX * cost) ? take_samples(survey, group, samples) : 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct transaction *half = samples[i];
         bool old = half->stored_ms + survey->delay_ms <= broker_now_ms(broker);
@@ -115,9 +144,9 @@ void survey_transactions(struct survey *survey)
         }
         // Leave out halted commits, which wait for an operator. Their producer has responded, and
         // they have a finding of their own.
-        if (group->expired_count > group->halted_count) {
-            put(survey, OBSERVED_TRANSACTIONS_EXPIRED, node->key, (struct slice){0},
-                group->expired_count - group->halted_count);
+        uint64_t undecided = group->expired_count - group->halted_count - group->denied_count;
+        if (undecided > 0) {
+            put(survey, OBSERVED_TRANSACTIONS_EXPIRED, node->key, (struct slice){0}, undecided);
         }
         if (group->pending_count > 0) {
             survey_pending(survey, group);

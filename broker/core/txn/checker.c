@@ -389,6 +389,22 @@ static void round_finish(struct check_round *round)
     proposer_add(&broker->proposer, &waiter);
 }
 
+static const char *expiry_reason(const struct broker *broker, const struct transaction *transaction)
+{
+    if (transaction_is_denied(transaction)) {
+        return "expired: its checker said rollback, and no later check confirmed it; it needs no "
+               "action";
+    }
+    if (!transaction->expired_by_age &&
+        transaction->attempts < live_transaction_check_max(&broker->live)) {
+        return "expired: checks were left, so it was probably committed while its topic was "
+               "deleted; resolve it with txn commit|rollback";
+    }
+    return transaction->expired_by_age ? "expired: too old; resolve it with txn commit|rollback"
+                                       : "expired: no decision after the last check; resolve "
+                                         "it with txn commit|rollback";
+}
+
 const char *checker_reason(const struct checker *checker, const struct transaction *transaction)
 {
     const struct broker *broker = checker->broker;
@@ -419,14 +435,7 @@ const char *checker_reason(const struct checker *checker, const struct transacti
         }
         return transaction->settled_by_hand ? "rolled back by an operator" : "rolled back";
     case TRANSACTION_EXPIRED:
-        if (!transaction->expired_by_age &&
-            transaction->attempts < live_transaction_check_max(&broker->live)) {
-            return "expired: checks were left, so it was probably committed while its topic was "
-                   "deleted; resolve it with txn commit|rollback";
-        }
-        return transaction->expired_by_age ? "expired: too old; resolve it with txn commit|rollback"
-                                           : "expired: no decision after the last check; resolve "
-                                             "it with txn commit|rollback";
+        return expiry_reason(broker, transaction);
     case TRANSACTION_PENDING:
         break;
     }
@@ -436,10 +445,16 @@ const char *checker_reason(const struct checker *checker, const struct transacti
     }
     if (channels_group(&broker->channels, MEMBER_PRODUCER, name_slice(&transaction->group->name)) ==
         NULL) {
-        return "parked: no producer of its group is connected";
+        return transaction_is_denied(transaction)
+                   ? "parked: its checker said rollback, and no producer of its group is connected "
+                     "to confirm it"
+                   : "parked: no producer of its group is connected";
     }
     if (lacks_publisher(broker, transaction)) {
-        return "parked: no connected producer of its group may publish to its topic";
+        return transaction_is_denied(transaction)
+                   ? "parked: its checker said rollback, and no connected producer of its group "
+                     "may publish to its topic"
+                   : "parked: no connected producer of its group may publish to its topic";
     }
     if (transaction->due.due > broker_now_ms(broker) ||
         check_is_delayed(&broker->txn->check_delays, transaction)) {

@@ -1,13 +1,16 @@
 /* Transactions for people: list and show (extension.h). docs/reference/requests.md has the
  * bodies. */
 #include "broker/core/access/access.h"
+#include "broker/core/backlogs/backlogs.h"
 #include "broker/core/broker.h"
 #include "broker/core/read/reader.h"
+#include "broker/core/stats/deadline_json.h"
 #include "broker/core/txn/contradiction_requests.h"
 #include "broker/core/txn/denial_list.h"
 #include "broker/core/txn/processors.h"
 #include "broker/core/txn/txn_service.h"
 #include "broker/machine/segments/relocation.h"
+#include "broker/machine/transactions/transaction_states.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/properties.h"
 
@@ -92,6 +95,11 @@ static void put_transaction(struct broker *broker, const struct listing *listing
     json_member_bool(json, "provisional",
                      open && transaction->claim == CLAIM_NONE &&
                          transaction->notes.provisional_ms != 0);
+    const struct work_owner owner = transaction_owner(transaction);
+    const struct backlog *backlog = backlog_find(broker, &owner);
+    if (backlog != NULL) {
+        deadline_put(json, transaction_deadline_ms(broker, transaction), backlog->life.rule, now);
+    }
     if (listing->record.position == transaction->position) {
         contradiction_describe(&listing->record, json);
     } else {

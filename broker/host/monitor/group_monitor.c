@@ -149,6 +149,7 @@ static void publish_sample(struct group_host *host, uint64_t now)
         .elections = host->membership.elections.count,
         .oldest_pending_ms = oldest_pending_ms(broker),
         .contradicted = machine_contradiction_counts(broker->machine).open,
+        .work = host->monitor.work,
         .topics = machine_topics(broker->machine)->count,
         .consumer_groups = machine_groups(broker->machine)->count,
         .popped = machine_popped_total(broker->machine),
@@ -202,6 +203,9 @@ void group_monitor_tick(struct group_host *host, uint64_t now)
     struct group_monitor *monitor = &host->monitor;
     if (monitor->feed == NULL) {
         return;
+    }
+    if (now >= monitor->scan_due_ms && monitor->meters.phase == SCAN_IDLE) {
+        monitor->work = work_figures_read(&host->broker);
     }
     publish_sample(host, now);
     if (now >= monitor->scan_due_ms && meters_scan(&monitor->meters, &host->broker)) {

@@ -17,6 +17,7 @@ struct group_monitor {
     struct meters meters;
     struct latency commit_latency;
     uint64_t scan_due_ms;
+    struct work_figures work; /* As of the last scan. */
     struct isolation isolation;
 };
 

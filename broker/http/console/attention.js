@@ -17,15 +17,17 @@ const ORDER = Object.keys(SEVERITIES);
 
 /** The page on which an operator can act. @param {Finding} finding */
 function targetOf({ code, check, evidence }) {
+  if (code === "unfinished-lost") return ""; // The work is gone, and its group may be too.
   const group = String(evidence.group ?? "");
   const state = ["transactions-contradicted", "transactions-unproven"].includes(code) ? "contradicted"
-    : ["transactions-expired", "commits-halted"].includes(code) ? "expired" : "pending";
+    : ["transactions-expired", "commits-halted", "unfinished-at-risk"].includes(code) ? "expired" : "pending";
   if (check === "transactions" || code.startsWith("transactions-") || evidence.producerGroup) {
     return href("transactions", "", { state });
   }
   if (check !== "application" && typeof evidence.node === "number") return href("nodes", String(evidence.node));
   if (check !== "application") return evidence.node || evidence.groups ? href("nodes") : "";
-  return group ? href(code === "dead-letters" && !viewer.sections ? "dead-letters" : "groups", group) : "";
+  const letters = code === "dead-letters" || evidence.ofDeadLetters;
+  return group ? href(letters && !viewer.sections ? "dead-letters" : "groups", group) : "";
 }
 
 /** Commands stand between backquotes. @param {string} text */

@@ -1,5 +1,6 @@
 // Dead-letter messages: inspecting and replaying them.
 import { get, post } from "./api.js";
+import { keptUntil } from "./deadline.js";
 import { actionButton } from "./dialogs.js";
 import { t } from "./language.js";
 import { continuation, excerpt, inspectButton, preview } from "./messages.js";
@@ -21,6 +22,7 @@ export async function deadLetters(route) {
       [t`Consumer group`, ({ group }) => link("dead-letters", group)],
       [t`Oldest#age`, ({ age }) => spanText(age), "number"],
       [t`Messages#count`, ({ letters, exact }) => exact ? count(letters) : t`up to ${count(letters)}`, "number"],
+      [t`Kept until`, keptUntil],
     ], empty(t`No dead letters`, t`No consumer group has unresolved messages.`)), pager(route, total)),
   ];
 }

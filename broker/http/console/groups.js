@@ -1,6 +1,7 @@
 // Consumer groups: state, lag, queue owners, members and settings.
 import { absent, get, post } from "./api.js";
 import { findingsCard } from "./attention.js";
+import { keptUntil } from "./deadline.js";
 import { actionButton, field, given } from "./dialogs.js";
 import { age, backlog, lagChart, stateBadge, stateLinks, verdict } from "./group-health.js";
 import { t } from "./language.js";
@@ -146,6 +147,7 @@ function queuesCard(route, { queues, members }) {
     [t`Offset`, (queue) => twoLines(count(queue.consumed), t`of ${count(queue.end)}`), "number"],
     [t`Oldest unread`, ({ lagMs }) => age(lagMs), "number"],
     [t`Lag`, ({ lag }) => backlog(lag), "number"],
+    [t`Kept until`, keptUntil],
   ], empty(t`No offsets`, t`This group has not committed an offset.`)), pager(route, queues.length));
 }
 

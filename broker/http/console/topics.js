@@ -187,6 +187,7 @@ async function settingsCard(route, queues) {
     [t`Queues#count`, ({ writeQueues }) => count(writeQueues), "number"],
     [t`On disk`, (row) => bytes(row.usage && row.usage.logBytes + row.usage.storeBytes), "number"],
     [t`Archived`, (row) => bytes(row.usage?.archiveBytes), "number"],
+    [t`Spared`, (row) => bytes(row.usage?.sparedBytes), "number"],
   ]));
 }
 

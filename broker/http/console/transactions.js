@@ -1,5 +1,6 @@
 // Transactions, why they wait, and resolving them.
 import { get, post } from "./api.js";
+import { keptUntil } from "./deadline.js";
 import { actionButton, field } from "./dialogs.js";
 import { t } from "./language.js";
 import { bodyView, excerpt } from "./messages.js";
@@ -18,6 +19,9 @@ const STATES = {
 
 /** @type {Record<string, Tone>} */
 const TONES = { pending: "warn", expired: "bad", committed: "good", rolledback: "accent" };
+
+/** @param {Transaction} txn */
+const toneOf = ({ state, provisional }) => TONES[provisional ? "rolledback" : state];
 
 /** @param {string} state */
 const isOpen = (state) => state === "pending" || state === "expired";
@@ -77,7 +81,8 @@ export async function transactions(route) {
         [t`Transaction`, (txn) => h("span", "nowrap", link("transactions", txn.id))],
         [t`Keys`, (txn) => excerpt(txn.keys)],
         [t`Topic and producers`, (txn) => twoLines(excerpt(txn.topic), excerpt(txn.producerGroup))],
-        [isOpen(state) ? t`Why it waits` : t`Outcome`, why],
+        [isOpen(state) ? t`Why it waits` : t`Outcome`, (txn) => txn.deadlineTime
+          ? h("div", {}, why(txn), h("div", "row muted", t`Kept until`, keptUntil(txn))) : why(txn)],
         [t`Checks`, (txn) => count(txn.attempts), "number"],
         [t`Age`, (txn) => spanText(txn.age), "number"],
       ], empty(t`No ${STATES[state].toLowerCase()} transactions`,
@@ -95,6 +100,7 @@ function timeline(txn) {
   return h("ol", "timeline",
     step(t`Half message stored`, time(txn.storedTime)),
     txn.lastCheckTime > 0 && step(t`Producer last checked (${txn.attempts} so far)`, time(txn.lastCheckTime)),
+    txn.provisional && step(t`Its checker said rollback`, t`Only the confirmation is missing`),
     txn.state === "pending" && !txn.claiming && step(t`Next check`, txn.next === "due" ? t`Due now` : t`In ${spanText(txn.next)}`, "open"),
     txn.state === "expired" && !txn.claiming && step(t`Expired`, t`The broker has stopped checking`),
     txn.claiming && step(t`Committed`, t`The decision is durable`),
@@ -177,15 +183,16 @@ export async function transaction({ name }) {
   return [
     heading(txn.id, back("transactions", t`Transactions`), h("div", "row",
       ...isOpen(txn.state) ? actions(txn) : [], ...txn.contradictionOpen || txn.resendable ? remedies(txn) : [])),
-    banner(why(txn), txn.contradictionOpen ? "bad" : TONES[txn.state]),
+    banner(why(txn), txn.contradictionOpen ? "bad" : toneOf(txn)),
     h("div", "columns", messageCard(txn), h("div", "stack",
       card(t`Details`, h("div", "padded", facts([
-        [t`State`, badge(STATES[txn.state], TONES[txn.state])],
+        [t`State`, badge(STATES[txn.state], toneOf(txn))],
         [t`Transaction id`, h("code", {}, txn.transactionId || "–")],
         [t`Topic`, link("topics", txn.topic)],
         [t`Queue`, `${txn.broker}:${txn.queueId}`],
         [t`Producer group`, txn.producerGroup],
         [t`Age`, spanText(txn.age)],
+        [t`Kept until`, keptUntil(txn)],
       ]))),
       card(t`Timeline`, timeline(txn)))),
   ];

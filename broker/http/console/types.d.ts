@@ -63,7 +63,10 @@ interface Finding {
   evidence: Evidence; detail: string; remedy: string; measured?: boolean;
 }
 
-interface Transaction {
+interface Deadline { deadlineTime?: number; deadlineForecast?: boolean; deadlinePassed?: boolean }
+
+interface Transaction extends Deadline {
+  provisional?: boolean;
   id: string; state: string; why: string; age: string; topic: string; broker: string;
   queueId: number; producerGroup: string; transactionId: string; attempts: number; next?: string;
   storedTime: number; lastCheckTime: number; decidedTime: number; visibleOffset: number;
@@ -104,7 +107,7 @@ interface ConsumerGroup extends GroupHealth {
   }[];
   queues: {
     topic: string; broker: string; queue: number;
-    end: number; consumed: number; lag: number; consumedTime: number; lagMs?: number; owner?: string;
+    end: number; consumed: number; lag: number; consumedTime: number; lagMs?: number; owner?: string; deadlineTime?: number;
   }[];
 }
 
@@ -183,7 +186,7 @@ interface Results {
   "backup/status": Page<Backup>;
   "message/trace": Page<{ message: Message; events: TraceEvent[] }>;
   "topic/usage": Page<{
-    broker: string; retention: string; logBytes: number; storeBytes: number; archiveBytes: number;
+    broker: string; retention: string; logBytes: number; storeBytes: number; archiveBytes: number; sparedBytes?: number;
   }>;
   "topic/list": Page<{
     topic: string; queues: number; attributes: string; brokers: { perm: number }[];
@@ -210,7 +213,7 @@ interface Results {
   "group/describe": ConsumerGroup;
   "quota/list": Page<Quota>;
   "migrate/status": Page<Mirror>;
-  "dlq/list": Page<{ group: string; letters: number; exact: boolean; age: string }>;
+  "dlq/list": Page<{ group: string; letters: number; exact: boolean; age: string } & Deadline>;
   "dlq/show": Page<DeadLetter>;
 }
 

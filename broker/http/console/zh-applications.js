@@ -41,6 +41,12 @@ export const APPLICATION_FINDINGS = {
   "messages-missed": [
     "{topics} 有 {messages} 条消息在消费者组 {group} 消费之前已被删除[；客户端：{clients}]",
     "启动其消费者；若该组已不再使用则将其删除。消息保留时间应长于消费者可能离线的时间。"],
+  "unfinished-at-risk": [
+    "[消费者组 {group} 的][未消费消息{ofMessages}][未处理死信{ofDeadLetters}][生产者组 {producerGroup} 的过期事务][（主题 {topic}）][将从 {deadlineTime} 起{scheduled}][按当前速率将从约 {deadlineTime} 起{estimated}][将从下一次清理起{deadlinePassed}]被保留策略删除；未完成：{count}",
+    "[启动其消费者，或让其追上进度。仅当该组已不再使用时，才执行 `raftmq group delete {group}`。{ofMessages}][用 `raftmq dlq replay {group} --all` 重放，或用 `raftmq dlq purge {group} --yes` 丢弃。{ofDeadLetters}][用 `raftmq txn list --state expired -g {producerGroup}` 列出，再用 `raftmq txn commit BROKER:POSITION` 或 `raftmq txn rollback BROKER:POSITION` 逐个处理。][要延长保留未完成的消息，请执行 `raftmq config set unfinishedReservedTimeMs=30d`。{sparingOff}][要保留更久，请执行 `raftmq config set unfinishedReservedTimeMs=TIME`。{byTime}][这需要特性级别 7，请先升级所有节点。{lacksLevel}][延长保留的空间不足，请扩容磁盘，或执行 `raftmq config set unfinishedDiskRatio=PERCENT`。{bySpace}][生效的是主题自身的保留时间，可用 `raftmq topic create {topic} --retention TIME` 修改。{byTopic}]"],
+  "unfinished-lost": [
+    "[消费者组 {group} 的][未消费消息{ofMessages}][未处理死信{ofDeadLetters}][生产者组 {producerGroup} 的过期事务][其他未能逐一记录的组的未完成消息{ofOthers}][（主题 {topic}）]已被保留策略删除，其存储时间在 {firstStoredTime} 至 {lastStoredTime} 之间；丢失：{count}；规则：{rules}",
+    "[请在 {restoreByTime} 之前用 `raftmq restore topic {topic} --to {restorePoint} --as NEW -c FILE` 将其从归档复制到新主题，FILE 为 broker.conf。副本也包含该主题当时的其他消息。][没有一个时间点包含全部消息，请在归档覆盖的范围内，用 {lastDeletedTime} 之前的其他时间重复执行。{restoresPart}][若仍需要这些消息，请让生产者重新发送。{needsResend}][这些事务已被回滚，请在 {producerGroup} 的数据库中找出已提交的事务并重新发送。][若该组的消费者仍未上线，请将其启动。{ofMessages}][要延长保留未完成的消息，请执行 `raftmq config set unfinishedReservedTimeMs=30d`。{sparingOff}]此项会一直显示，直到执行 [`raftmq loss dismiss -g {group} -T {topic}`][`raftmq loss dismiss -g {producerGroup} -T {topic}`][`raftmq loss dismiss -g {producerGroup}` 清除该组的全部记录{topicDeleted}][`raftmq loss dismiss --all`；请先查看 `raftmq loss list`{ofOthers}]。"],
   "consumer-beyond-end": [
     "消费者组 {group} 的一个消费者超出了 {brokers} 上 {topics} 的队列末尾，该组已被退回到已存储的位点[；客户端：{clients}]",
     "如果所有节点都回退到了快照，请立即运行 `raftmq cluster accept-revert`，否则消费者可能跳过消息。若没有回退，则是应用设置了错误的位点，此项会在最后一次发生的一小时后消失。"],

@@ -56,6 +56,7 @@ static void check_anew(struct machine *machine, struct transaction *transaction,
         transaction->notes.reset_attempts =
             (uint8_t)(units < RESET_ATTEMPTS_UNKNOWN ? units : RESET_ATTEMPTS_UNKNOWN);
     }
+    ASSERT(transaction->state == TRANSACTION_PENDING); // So it is not in denied_count.
     transaction->attempts = 0;
     transaction->notes.provisional_ms = 0;
     transaction->notes.denied_late = false;

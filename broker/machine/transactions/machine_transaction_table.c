@@ -1,5 +1,6 @@
 /* The table of half messages: maps, lists and schedules, and nothing of what decides. */
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/transactions/transaction_states.h"
 
 #include <stdlib.h>
 
@@ -282,6 +283,8 @@ static void count_add(struct machine *machine, struct transaction *transaction, 
         if (transaction->claim == CLAIM_OPEN) {
             machine->claims_halted += (uint64_t)step;
             transaction->group->halted_count += (uint64_t)step;
+        } else if (transaction_is_denied(transaction)) { // That changes only while it is pending.
+            transaction->group->denied_count += (uint64_t)step;
         }
     }
     if (!is_decided(transaction->state) && transaction->delay.ms != 0) {

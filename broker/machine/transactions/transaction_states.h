@@ -33,12 +33,17 @@ static inline bool transaction_had_provisional_rollback(const struct transaction
     return transaction->notes.provisional_ms != 0;
 }
 
+/* True if an open transaction's checker has said "rollback", and no commit has followed. */
+static inline bool transaction_is_denied(const struct transaction *transaction)
+{
+    return transaction->claim != CLAIM_OPEN && transaction_had_provisional_rollback(transaction);
+}
+
 /* True if the transaction is unfinished work that only an operator, or a late decision, ends. One
  * that expired after its checker said "rollback" is not: only the confirmation is missing. */
 static inline bool transaction_awaits_operator(const struct transaction *transaction)
 {
-    return transaction->state == TRANSACTION_EXPIRED &&
-           (transaction->claim == CLAIM_OPEN || !transaction_had_provisional_rollback(transaction));
+    return transaction->state == TRANSACTION_EXPIRED && !transaction_is_denied(transaction);
 }
 
 /* The time from which retention counts an expired transaction's age. */

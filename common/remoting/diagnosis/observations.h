@@ -47,6 +47,8 @@
     X(TRANSACTIONS_EXPIRED, "transactions-expired")                                                \
     X(TRANSACTIONS_CONTRADICTED, "transactions-contradicted")                                      \
     X(CHECKER_PREMATURE, "checker-premature")                                                      \
+    X(UNFINISHED_AT_RISK, "unfinished-at-risk")                                                    \
+    X(UNFINISHED_LOST, "unfinished-lost")                                                          \
     X(FEW_QUEUES, "few-queues")                                                                    \
     X(NO_MATCH, "no-match")                                                                        \
     X(CATCHING_UP, "catching-up")

@@ -43,6 +43,7 @@ REHEARSED = [
     ("txn resolve", "rollback --state pending --topic Ledger --yes"),
     ("txn forget", "broker-z"), ("message recall", "Doomed {handle}"),
     ("message recall", "Ledger {handle}"), ("dlq purge", "Failing --yes"),
+    ("loss dismiss", "--all"), ("loss dismiss", "-g Nobody"),
     ("topic purge", "Doomed --all"), ("topic delete", "Doomed"), ("topic delete", "Doomed"),
     ("config set", "fileReservedTime=96"), ("config set", "fileReservedTime=banana"),
     ("config unset", "fileReservedTime"), ("quota set", "--user other messagesIn=500"),
@@ -66,7 +67,8 @@ def plan_of(value):
         return [plan_of(item) for item in value]
     if isinstance(value, dict):
         return {key: plan_of(item) for key, item in value.items()
-                if key not in ("dryRun", "age", "ageMs", "next", "nextCheckInMs", "why")}
+                if key not in ("dryRun", "age", "ageMs", "next", "nextCheckInMs", "why")
+                and not key.startswith("deadline")}
     return value.removeprefix("would be ") if isinstance(value, str) else value
 
 

@@ -48,7 +48,7 @@ STAGES = {
                 "leader show", "topic list", "topic describe", "topic remains", "topic lite",
                 "topic rates", "topic usage", "group list", "group describe", "producer list",
                 "txn list", "message get", "message query", "message trace", "message tail",
-                "message delayed", "support-bundle", "version"],
+                "message delayed", "support-bundle", "version", "loss list", "loss dismiss"],
     "changing": ["message recall", "message resend", "dlq list", "dlq show", "dlq replay",
                  "dlq purge", "offset reset", "topic resize", "topic purge", "topic delete",
                  "group delete", "config set", "config get", "config list", "config unset",

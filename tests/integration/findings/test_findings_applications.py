@@ -547,6 +547,7 @@ class ApplicationFindings(unittest.TestCase):
         self.assertEqual(len(codes), table.count('"application"'))
         # That one needs a gRPC client: interop/findings/test_fifo_finding.py.
         self.assertEqual(codes - {"fifo-unordered"}, {code for code, *_ in MISTAKES.values()})
+        codes |= {"unfinished-at-risk", "unfinished-lost"}  # retention/test_loss_reports.py
         chinese = (ROOT / "broker/http/console/zh-applications.js").read_text()
         self.assertEqual(codes, set(re.findall(r'^  "([a-z-]+)": \[', chinese, re.MULTILINE)))
 

@@ -13,9 +13,9 @@ static void every_command_tells_of_its_flags(void **state)
 {
     (void)state;
     const struct cli_command *const nouns[] = {
-        cluster_commands, topic_commands, group_commands,        node_commands,
-        leader_commands,  txn_commands,   message_commands,      dlq_commands,
-        offset_commands,  bench_commands, message_send_commands, txn_send_commands};
+        cluster_commands, topic_commands,        group_commands,   node_commands, leader_commands,
+        txn_commands,     message_commands,      dlq_commands,     loss_commands, offset_commands,
+        bench_commands,   message_send_commands, txn_send_commands};
     for (size_t i = 0; i < sizeof nouns / sizeof nouns[0]; i++) {
         for (const struct cli_command *command = nouns[i]; command->verb != NULL; command++) {
             char line[64];
@@ -89,6 +89,9 @@ static void wrong_command_lines_are_told_and_nothing_is_sent(void **state)
         {"message pop T G -m 33 -n @", "--max: expected a number from 1 to 32"},
         {"message pop T G -e a -s b -n @", "only one of"},
         {"message ack T G -n @", "usage: raftmq message ack"},
+        {"loss dismiss -n @", "either --all"},
+        {"loss dismiss --all -g G -n @", "either --all"},
+        {"loss dismiss --group= -n @", "must not be empty"},
         {"dlq replay G -n @", "which letters"},
         {"dlq replay G b:0:1 --all -n @", "which letters"},
         {"offset reset -g G -T t -n @", "one of --time"},

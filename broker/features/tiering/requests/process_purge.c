@@ -1,10 +1,13 @@
 /* Handles RAFTMQ_PURGE_TOPIC and RAFTMQ_TOPIC_USAGE (docs/reference/requests.md). */
+#include "broker/core/backlogs/backlogs.h"
+#include "broker/core/stats/deadline_json.h"
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/requests/topic_growth.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/json_text.h"
+#include "common/remoting/names.h"
 
 #include <stdlib.h>
 
@@ -156,6 +159,17 @@ enum status process_purge_topic(struct broker *broker, struct request *request)
     return STATUS_PENDING;
 }
 
+static void put_letters_deadline(const struct broker *broker, struct slice topic,
+                                 struct json_writer *json)
+{
+    const struct backlog *backlog =
+        backlog_find(broker, &(struct work_owner){WORK_DEAD_LETTERS, topic_group(topic), topic});
+    if (backlog != NULL) {
+        deadline_put(json, backlog_deadline_ms(broker, backlog), backlog->life.rule,
+                     broker_now_ms(broker));
+    }
+}
+
 static void put_usage(const struct broker *broker, const struct topic *topic, double log_days,
                       struct json_writer *json)
 {
@@ -175,6 +189,10 @@ static void put_usage(const struct broker *broker, const struct topic *topic, do
     json_member_int(json, "logBytes", (int64_t)usage.log);
     json_member_int(json, "storeBytes", (int64_t)usage.store);
     json_member_int(json, "archiveBytes", (int64_t)usage.archive);
+    json_member_int(json, "sparedBytes", (int64_t)backlogs_spared_size(broker, topic));
+    if (topic_is_dead_letter(topic->node.key)) {
+        put_letters_deadline(broker, topic->node.key, json);
+    }
     struct topic_outlook outlook = topic_outlook(broker, topic, log_days);
     if (outlook.bytes_left > 0) {
         json_member_int(json, "growthBytesPerDay", (int64_t)outlook.bytes_per_day);

@@ -123,6 +123,63 @@ static void amounts_add_up_and_a_client_is_named_once(void **state)
     json_decref(findings);
 }
 
+#define OWNER "'group':'G','topic':'T','work':'messages','count':2,"
+#define RISK(rule, members) SEEN("unfinished-at-risk", OWNER "'deadlineRule':'" rule "'," members)
+#define SOON "'deadlineTime':1000,"
+#define LOST(members) SEEN("unfinished-lost", OWNER "'rule':'age'," members)
+#define MISSED(topic) SEEN("messages-missed", "'group':'G','topics':['" topic "']")
+
+static void the_words_about_unfinished_work_fit_its_facts(void **state)
+{
+    (void)state;
+    /* The reports, a text of the one finding, and a text that it must lack. */
+    static const char *const cases[][3] = {
+        {TWO(RISK("topic", "'deadlineTime':9000"), RISK("age", SOON "'sparing':false")),
+         "from 1970-01-01T00:00:01Z on; unfinished: 4", "--retention"},
+        {LEADER("a", RISK("age", SOON "'lacksLevel':true")), "Ms=30d`. That needs", "Ratio"},
+        {LEADER("a", RISK("age", SOON "'lifeMs':9000000000")), "Ms=TIME", "30d"},
+        {LEADER("a", RISK("spare-time", SOON "'sparing':true")), "Ms=TIME", "30d"},
+        {LEADER("a", RISK("age", SOON "'sparing':true,'lacksSpace':true")), "Ratio", "TimeMs"},
+        {LEADER("a", RISK("topic", SOON "'sparing':false")), "create T --retention", "config"},
+        {LEADER("a", RISK("disk", SOON "'deadlineForecast':true")), "present rate", "trim"},
+        {LEADER("a", RISK("disk", SOON "'deadlinePassed':true")), "next trim", "1970"},
+        {TWO(LOST("'restorePoint':8,'firstDeletedTime':9,'restoreByTime':99"),
+             LOST("'restorePoint':6,'firstDeletedTime':7,'lastDeletedTime':7")),
+         "--to 6 ", "repeat"},
+        {LEADER(
+             "a",
+             LOST("'restorePoint':6,'firstDeletedTime':7,'lastStoredTime':8,'lastDeletedTime':9")),
+         "repeat", "producers"},
+        {TWO(LOST("'sparing':true"), MISSED("T")), "dismiss -g G -T T`", "restore"},
+        {LEADER("a", SEEN("unfinished-lost", "'group':'','topic':'','work':'messages'")),
+         "dismiss --all`", " -g "},
+        {LEADER("a", SEEN("unfinished-lost", "'producerGroup':'P|Q','topic':''")),
+         "dismiss -g 'P|Q'`", "-T"},
+    };
+    for (size_t i = 0; i < OUTPUT_COUNT(cases); i++) {
+        json_t *findings = judge(cases[i][0]);
+        const json_t *finding = json_array_get(findings, 0);
+        struct buf text = {0};
+        buf_printf(&text, "%s. %s", json_member_word(finding, "detail"),
+                   json_member_word(finding, "remedy"));
+        assert_int_equal(json_array_size(findings), 1);
+        if (strstr(buf_text(&text), cases[i][1]) == NULL ||
+            strstr(buf_text(&text), cases[i][2]) != NULL) {
+            fail_msg("case %zu: %s", i, buf_text(&text));
+        }
+        buf_close(&text);
+        json_decref(findings);
+    }
+}
+
+static void a_loss_does_not_hide_what_was_missed_in_another_topic(void **state)
+{
+    (void)state;
+    json_t *findings = judge(TWO(LOST("'sparing':true"), MISSED("U")));
+    assert_int_equal(json_array_size(findings), 2);
+    json_decref(findings);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -130,6 +187,8 @@ int main(void)
         cmocka_unit_test(unproven_duplicates_are_counted_apart_from_contradictions),
         cmocka_unit_test(the_samples_of_a_shared_producer_group_are_its_disagreements),
         cmocka_unit_test(amounts_add_up_and_a_client_is_named_once),
+        cmocka_unit_test(the_words_about_unfinished_work_fit_its_facts),
+        cmocka_unit_test(a_loss_does_not_hide_what_was_missed_in_another_topic),
     };
     return cmocka_run_group_tests_name("application_judge", tests, NULL, NULL);
 }

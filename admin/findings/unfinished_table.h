@@ -1,0 +1,49 @@
+/* The table of findings about unfinished work that retention deletes. finding.h explains the
+ * columns, and unfinished_evidence.h chooses among the sentences. */
+#ifndef ADMIN_FINDINGS_UNFINISHED_TABLE_H
+#define ADMIN_FINDINGS_UNFINISHED_TABLE_H
+
+// clang-format off
+#define UNFINISHED_FINDINGS(X)                                                                     \
+    X(UNFINISHED_AT_RISK, "unfinished-at-risk", WARNING, "application",                            \
+      "retention will delete [unconsumed messages{ofMessages}][unresolved dead "                   \
+      "letters{ofDeadLetters}][ of group {group}][expired transactions of producer group "         \
+      "{producerGroup}][ in topic {topic}][ from {deadlineTime} on{scheduled}][ from about "       \
+      "{deadlineTime} on, at the present rate{estimated}][, beginning with its next "              \
+      "trim{deadlinePassed}]; unfinished: {count}",                                                \
+      "[Start its consumers, or let them catch up. Only if the group is no longer used, run "      \
+      "`raftmq group delete {group}`.{ofMessages}][Redeliver them with `raftmq dlq replay "        \
+      "{group} --all`, or discard them with `raftmq dlq purge {group} "                            \
+      "--yes`.{ofDeadLetters}][List them with `raftmq txn list --state expired -g "                \
+      "{producerGroup}`, and resolve each with `raftmq txn commit BROKER:POSITION` or `raftmq "    \
+      "txn rollback BROKER:POSITION`.][ To have retention spare unfinished work, run `raftmq "     \
+      "config set unfinishedReservedTimeMs=30d`.{sparingOff}][ To keep them longer, run `raftmq"   \
+      " config set unfinishedReservedTimeMs=TIME`.{byTime}][ That needs feature level 7, so "      \
+      "upgrade every node first.{lacksLevel}][ They outgrow the space for unfinished work, so "    \
+      "add disk space or run `raftmq config set unfinishedDiskRatio=PERCENT`.{bySpace}][ The "     \
+      "topic's own retention applies; `raftmq topic create {topic} --retention TIME` changes "     \
+      "it.{byTopic}]")                                                                             \
+    X(UNFINISHED_LOST, "unfinished-lost", WARNING, "application",                                  \
+      "retention has deleted [unconsumed messages{ofMessages}][unresolved dead "                   \
+      "letters{ofDeadLetters}][ of group {group}][expired transactions of producer group "         \
+      "{producerGroup}][unfinished work of more groups than it can name{ofOthers}][ in topic "     \
+      "{topic}], stored between {firstStoredTime} and {lastStoredTime}; lost: {count}; rule: "     \
+      "{rules}",                                                                                   \
+      "[Before {restoreByTime}, copy them from the archive into a new topic with `raftmq "         \
+      "restore topic {topic} --to {restorePoint} --as NEW -c FILE`, where FILE is a "              \
+      "broker.conf. The copy also has the topic's other messages of that time. ][No single time"   \
+      " has them all, so repeat that with other times up to {lastDeletedTime}, as far back as "    \
+      "the archive reaches. {restoresPart}][If they are still needed, have their producers send"   \
+      " them again. {needsResend}][They were rolled back, so look in the database of "             \
+      "{producerGroup} for committed ones, and send those again. ][If the group's consumers are"   \
+      " still away, start them. {ofMessages}][To have retention spare unfinished work, run "       \
+      "`raftmq config set unfinishedReservedTimeMs=30d`. {sparingOff}]This finding stays until "   \
+      "you run [`raftmq loss dismiss -g {group} -T {topic}`][`raftmq loss dismiss -g "             \
+      "{producerGroup} -T {topic}`][`raftmq loss dismiss -g {producerGroup}` for all of that "     \
+      "group's records{topicDeleted}][`raftmq loss dismiss --all`, so review `raftmq loss list`"   \
+      " first{ofOthers}].")
+// clang-format on
+
+#define UNFINISHED_FOLDS(X) X(MESSAGES_MISSED, UNFINISHED_LOST, "backlogs")
+
+#endif

@@ -1,0 +1,59 @@
+#include "broker/core/observe/work_figures.h"
+
+#include "broker/core/backlogs/backlogs.h"
+#include "broker/core/broker.h"
+#include "broker/machine/consumers/losses.h"
+#include "broker/machine/transactions/transaction_states.h"
+#include "common/base/min_max.h"
+
+enum { SKIPPED_MAX = 16384 };
+
+/* Beyond SKIPPED_MAX the age is too high, so that a stuck transaction is never hidden. */
+static uint64_t oldest_in_doubt_ms(const struct broker *broker)
+{
+    const struct transaction *at =
+        machine_transaction_next(broker->machine, TRANSACTION_PENDING, NULL);
+    for (size_t i = 0; at != NULL && transaction_is_denied(at) && i < SKIPPED_MAX; i++) {
+        at = machine_transaction_next(broker->machine, TRANSACTION_PENDING, at);
+    }
+    uint64_t now_ms = broker_now_ms(broker);
+    return at == NULL ? 0 : now_ms - u64_min(now_ms, at->stored_ms);
+}
+
+static void add_at_risk(const struct broker *broker, struct work_figures *figures)
+{
+    const struct backlog *const *backlogs;
+    size_t count = backlogs_at_risk(broker, &backlogs);
+    for (size_t i = 0; i < count; i++) {
+        uint64_t *earliest_ms = &figures->deadline_ms[backlogs[i]->owner.kind];
+        uint64_t deadline_ms = backlog_deadline_ms(broker, backlogs[i]);
+        *earliest_ms = *earliest_ms == 0 ? deadline_ms : u64_min(*earliest_ms, deadline_ms);
+        figures->at_risk[backlogs[i]->owner.kind] += backlogs[i]->count;
+    }
+}
+
+struct work_figures work_figures_read(const struct broker *broker)
+{
+    struct work_figures figures = {0};
+    for (enum work_kind kind = 0; kind < WORK_KINDS; kind++) {
+        figures.lost_total[kind] = machine_lost_total(broker->machine, kind);
+    }
+    if (!broker_leads(broker)) {
+        return figures;
+    }
+    add_at_risk(broker, &figures);
+    MAP_FOREACH(node, machine_losses(broker->machine))
+    {
+        const struct loss *loss = CONTAINER_OF(node, struct loss, node);
+        figures.lost[loss->owner.kind] += work_is_awaited(broker, &loss->owner) ? loss->count : 0;
+    }
+    MAP_FOREACH(node, machine_producer_groups(broker->machine))
+    {
+        const struct producer_group *group = CONTAINER_OF(node, struct producer_group, node);
+        figures.awaiting_operator += group->expired_count - group->denied_count;
+    }
+    figures.oldest_in_doubt_ms = oldest_in_doubt_ms(broker);
+    figures.spared_bytes = backlogs_spared_size(broker, NULL);
+    figures.spared_limit_bytes = backlogs_budget(broker);
+    return figures;
+}
