@@ -375,6 +375,17 @@ static struct hidden_message hidden_of(const struct transaction *transaction)
     };
 }
 
+/* A commit overrules a checker's "rollback", so the transaction is unfinished work again. */
+static void forget_denial(struct machine *machine, struct transaction *transaction)
+{
+    if (machine_has(machine, CAPABILITY_SPARING) && transaction_is_denied(transaction)) {
+        transaction->group->denied_count -= transaction->state == TRANSACTION_EXPIRED;
+        transaction->notes.provisional_ms = 0;
+        transaction->notes.denied_late = false;
+        transaction_mark_dirty(machine, transaction);
+    }
+}
+
 /* Make the half visible in its queue, or begin its delay. Its body stays where it is. */
 enum status transaction_commit(struct machine *machine, struct transaction *transaction,
                                uint64_t position)
@@ -382,6 +393,7 @@ enum status transaction_commit(struct machine *machine, struct transaction *tran
     struct topic *topic = transaction->topic;
     if (topic == NULL) {
         // Nowhere to go, and not to be lost either: a person has to look at it.
+        forget_denial(machine, transaction);
         if (transaction->state == TRANSACTION_PENDING) {
             expire(machine, transaction, false, position);
         }

@@ -283,7 +283,7 @@ static void count_add(struct machine *machine, struct transaction *transaction, 
         if (transaction->claim == CLAIM_OPEN) {
             machine->claims_halted += (uint64_t)step;
             transaction->group->halted_count += (uint64_t)step;
-        } else if (transaction_is_denied(transaction)) { // That changes only while it is pending.
+        } else if (transaction_is_denied(transaction)) {
             transaction->group->denied_count += (uint64_t)step;
         }
     }
