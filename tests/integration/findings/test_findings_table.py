@@ -40,7 +40,8 @@ class Findings(unittest.TestCase):
     def test_every_command_of_a_remedy_is_complete(self):
         """This includes the alternatives that no stage takes."""
         nobody = f"127.0.0.1:{port_run(1)}"
-        samples = {"HOST": nobody, "TIME": "1h", "ACTIONS": "Pub", "LIMIT": "messagesOut"}
+        samples = {"HOST": nobody, "TIME": "1h", "ACTIONS": "Pub", "LIMIT": "messagesOut",
+                   "{restorePoint}": "1700000000000"}
         for command in {each for row in self.table() for each in commands_in(row["remedy"])}:
             words = re.sub(r"\{\w+\}|\b[A-Z]{2,}\b", lambda it: samples.get(it[0], "3"), command)
             done = subprocess.run([f"{BINARIES}/raftmq", *words.split(), "-n", nobody, "-t100"],
