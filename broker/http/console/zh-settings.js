@@ -81,6 +81,7 @@ export const SETTINGS = {
   "retentionPaused": "暂停按时长和 logSizeMax 删除消息，恢复集群时会自动开启。cleanFileForciblyEnable 和手动清空仍会删除",
   "unfinishedReservedTimeMs": "未消费的消息、死信和等待人工处理的事务最多可延长保留到此时长。0：不延长。新集群初始为 30 天",
   "unfinishedDiskRatio": "延长保留的数据可占用的磁盘百分比，由节点上的各 Broker 组均分",
+  "initialUnfinishedReservedTimeMs": "集群首次启动时，将此值保存为运行时的 unfinishedReservedTimeMs，除非配置文件已设置该项。0：不保存",
   "localReservedTimeMs": "消息超过此时长后仅保留在归档中，需要 archiveUrl。0：不限",
   "historyCacheSize": "每个 Broker 组用于消费者读取历史消息的内存",
   "cleanFileForciblyEnable": "磁盘使用率达到 diskSpaceCleanForciblyRatio 时，删除最早的消息，无论是否过期",

@@ -144,7 +144,10 @@ def test_a_loss_stays_until_it_is_seen_and_dismissed(cluster):
     cluster.cli("group", "delete", "billing")
     cluster.cli("loss", "dismiss", "-T", "Other", expect=NOT_FOUND)
     assert len(shown(cluster, "loss dismiss --all --dry-run")) == 2
-    cluster.restart()
+    for step in cluster.kill, cluster.start:
+        for node in cluster.nodes:
+            step(node)
+    cluster.wait_ready()
     wait_for("the same finding", lambda: found in findings(cluster))
     assert type_remedy(cluster.cli, found).count("dismissed") == 2
     assert counts() == []
