@@ -162,8 +162,6 @@ class Clones(unittest.TestCase):
             self.assertNotIn("another address", cluster.log(node))
         cluster.stop(3 + CLONE)
         cluster.start(1)
-        # Only the copy itself reports the finding.
-        wait_findings(lambda: of_doctor(cluster.cli, "--node", cluster.host(3 + CLONE)))
         wait_gone(cluster.cli, "node-id-taken")
         wait_findings(lambda: of_doctor(cluster.cli))
 

@@ -6,14 +6,21 @@ from tests.testkit.cluster import wait_for
 
 
 def document(output):
-    """The JSON in a command's output, which may also have lines for standard error."""
+    """The JSON in a command's output, which may also have lines for standard error. Without any
+    rows it raises OSError, on which wait_for() tries again."""
     start = output.find("[\n")
-    return json.JSONDecoder().raw_decode(output[start:])[0] if start >= 0 else []
+    if start < 0:
+        raise OSError(f"the command printed no result: {output}")
+    return json.JSONDecoder().raw_decode(output[start:])[0]
 
 
 def of_doctor(cli, *options):
-    return [row for row in document(cli("doctor", "-ojson", *options, expect=None))
-            if "code" in row]
+    output = cli("doctor", "-ojson", *options, expect=None)
+    rows = document(output)
+    if not any(row["check"] == "health" or row.get("severity") in ("critical", "problem")
+               for row in rows):
+        raise OSError(f"doctor examined no broker group, and no finding says why: {output}")
+    return [row for row in rows if "code" in row]
 
 
 def of_status(cli):
