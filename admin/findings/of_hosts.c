@@ -13,6 +13,9 @@
 
 enum { SKEW_MAX_MS = 500, FSYNC_MAX_US = 20000, USED_MAX_PERCENT = 80, MIB = 1024 * 1024 };
 enum { AMPLE_MIB = 4096, BUSY_PAUSE_MS = 100 };
+/* Another program's writes can slow all syncs of one probe, so a slow disk is probed again. A probe
+ * beyond FSYNC_SURE_US has itself lasted long enough. */
+enum { PROBES = 3, PROBE_PAUSE_MS = 1000, FSYNC_SURE_US = 300000 };
 
 static double number(const json_t *object, const char *key)
 {
@@ -241,8 +244,10 @@ static json_t *read_settings(struct cli *cli, const struct sighting *at, bool in
     return settings;
 }
 
-static void measure(struct cli *cli, const struct sighting *at, json_t *findings)
+/* Returns false, and judges nothing, if the node is to be probed again. */
+static bool measure(struct cli *cli, const struct sighting *at, bool last, json_t *findings)
 {
+    bool done = true;
     struct command request;
     struct cli_reply reply = {0};
     json_t *settings = read_settings(cli, at, true, findings);
@@ -252,25 +257,49 @@ static void measure(struct cli *cli, const struct sighting *at, json_t *findings
     if (ask(cli, at, &request, &reply, findings)) {
         json_t *measured = json_parse(reply.command.body);
         json_object_set_new(measured, "deletesWhenFull", json_boolean(deletes));
-        host_judge(findings, at, measured, sent_ms, (int64_t)clock_wall_ms(clock_system()));
+        json_int_t fsync_us = json_member_number(measured, "fsyncMicros");
+        done = last || fsync_us <= FSYNC_MAX_US || fsync_us > FSYNC_SURE_US;
+        if (done) {
+            host_judge(findings, at, measured, sent_ms, (int64_t)clock_wall_ms(clock_system()));
+        }
         json_decref(measured);
     }
     json_decref(settings);
     cli_reply_close(&reply);
+    return done;
+}
+
+/* The nodes share the pauses, so that many slow disks add no more waiting than one. */
+static void measure_again(struct cli *cli, const json_t *groups, json_t *slow, json_t *findings)
+{
+    for (int probe = 2; probe <= PROBES && json_object_size(slow) > 0; probe++) {
+        usleep(PROBE_PAUSE_MS * 1000);
+        SIGHTING_FOREACH(at, groups)
+        {
+            if (json_object_get(slow, at.address) != NULL &&
+                measure(cli, &at, probe == PROBES, findings)) {
+                json_object_del(slow, at.address);
+            }
+        }
+    }
 }
 
 void host_findings(const struct cli *cli, const json_t *groups, json_t *findings)
 {
     struct cli quiet = cli_quiet(cli);
     json_t *settings = json_object();
+    json_auto_t *slow = json_object();
     SIGHTING_FOREACH(at, groups)
     {
         char node[32];
         if (json_object_get(at.row, "status") != NULL &&
             json_object_get(settings, name_node(&at, node)) == NULL) {
             json_object_set_new(settings, node, read_settings(&quiet, &at, false, findings));
-            measure(&quiet, &at, findings);
+            if (!measure(&quiet, &at, false, findings)) {
+                json_object_set_new(slow, at.address, json_true());
+            }
         }
     }
+    measure_again(&quiet, groups, slow, findings);
     compare(findings, FINDING_SETTINGS_DIFFER, "settings", settings);
 }

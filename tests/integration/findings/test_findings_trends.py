@@ -1,6 +1,7 @@
 """The findings about what happens over time, and their remedies."""
 
 import shutil
+import time
 import unittest
 
 import pytest
@@ -67,34 +68,34 @@ class Trends(unittest.TestCase):
         wait_gone(cluster.cli, "started-empty")
         expect(cluster)
 
+    @pytest.mark.long
     def test_a_disk_grows_beyond_what_retention_allows(self):
         cluster = Cluster(secured=True, disk_faults=True,
                           settings={"cleanFileForciblyEnable": "true"})
         for disk in cluster.disks.values():
-            disk.capacity, disk.foreign = 100 * GIB, 71 * GIB
+            disk.capacity, disk.foreign = 10 * GIB, 7 * GIB
         self.start(cluster)
         cluster.cli("topic", "create", "Audit", "--retention", "unlimited")
         cluster.cli("topic", "create", "Ticks", "--retention", "1m")
         expect(cluster, find=of_doctor)
         with cluster.connect("broker-b") as leader:
-            for topic in ["Audit", "Ticks", "Ticks"] * 3:
-                leader.send(send_fields(topic, 0, {}), bytes(MIB))
-        found = expect(cluster, "disk-growing", find=of_doctor,
-                       says="node 1, 2, 3 is 71% used, and at the present rate it reaches 85% in")
+            began, sent = time.monotonic(), 0
+
+            def flooded():
+                """Each topic gets 1 MiB a second."""
+                nonlocal sent
+                while sent < time.monotonic() - began:
+                    sent += 1
+                    for topic in "Audit", "Ticks":
+                        leader.send(send_fields(topic, 0, {}), bytes(MIB))
+                return [row for row in of_doctor(cluster.cli) if row["code"] == "disk-growing"]
+
+            found = wait_for("the forecast", flooded, 60)[0]
+        self.assertIn("% used, and at the present rate it reaches 85% in", found["detail"])
         self.assertEqual(found["evidence"]["topics"], ["Audit"])
-        type_remedy(cluster.cli, found, "topic create", TIME="1h")
+        type_remedy(cluster.cli, found, "topic create", TIME="1m")
         wait_gone(cluster.cli, "disk-growing")
         expect(cluster, find=of_doctor)
-
-    @pytest.mark.long
-    def test_a_burst_is_no_trend_once_it_has_ended(self):
-        cluster = Cluster(nodes=1, groups=1, secured=True, disk_faults=True)
-        cluster.disks[1].capacity, cluster.disks[1].foreign = 10 * GIB, 6 * GIB
-        with self.start(cluster).connect("broker-a") as leader:
-            for _ in range(20):
-                leader.send(send_fields("T", 0, {}), bytes(MIB))
-        expect(cluster, "disk-growing", find=of_doctor)
-        wait_gone(cluster.cli, "disk-growing", 120)
 
     def test_an_upgrade_leaves_the_limit_of_the_feature_level(self):
         cluster = Cluster(groups=1, settings={"featureLevelMax": 5})

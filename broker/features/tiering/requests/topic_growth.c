@@ -1,9 +1,10 @@
 #include "broker/features/tiering/requests/topic_growth.h"
 
+#include "broker/core/stats/lasting_rate.h"
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/features/tiering/tiering.h"
 
-enum { DAY_S = 24 * 3600, FLOOD_FACTOR = 4 };
+enum { DAY_S = 24 * 3600, BRIEF_HORIZON_S = 3600 };
 
 static double least(double a, double b)
 {
@@ -15,19 +16,9 @@ static double days_of(uint64_t retention_ms)
     return retention_ms == 0 ? OUTLOOK_ENDLESS : (double)retention_ms / 1000 / DAY_S;
 }
 
-/* A day's mean evens out the busy hours. It gives way to a flood, and to producers that have
- * stopped. */
-static double sent_per_day(const struct broker *broker, const struct topic *topic)
+static struct lasting_rate send_rate(const struct broker *broker, const struct topic *topic)
 {
-    struct rate_view rate;
-    (void)rates_find(&broker->rates, RATE_TOPIC_PUT_SIZE, name_slice(&topic->name), &rate);
-    // A burst that has ended is no trend. A topic with older sends may pause for longer.
-    bool is_new = rate.day.sum == rate.hour.sum;
-    if ((is_new ? rate.minute.sum : rate.hour.sum) == 0) {
-        return 0;
-    }
-    double recent = least(rate.minute.per_second, rate.ten_minutes.per_second);
-    return DAY_S * (recent > FLOOD_FACTOR * rate.day.per_second ? recent : rate.day.per_second);
+    return lasting_rate(&broker->rates, RATE_TOPIC_PUT_SIZE, name_slice(&topic->name));
 }
 
 double outlook_log_days(const struct broker *broker)
@@ -40,7 +31,7 @@ double outlook_log_days(const struct broker *broker)
     double sent = 1;
     MAP_FOREACH(node, machine_topics(broker->machine))
     {
-        sent += sent_per_day(broker, CONTAINER_OF(node, struct topic, node));
+        sent += DAY_S * send_rate(broker, CONTAINER_OF(node, struct topic, node)).per_second;
     }
     bool sized = live_log_size_max(live) != 0 && (archives || !paused);
     return sized ? least(days, (double)live_log_size_max(live) / sent) : days;
@@ -62,7 +53,9 @@ struct topic_outlook topic_outlook(const struct broker *broker, const struct top
 {
     struct topic_usage usage = topic_usage(topic);
     double held = (double)(usage.log + usage.store);
-    double sent = sent_per_day(broker, topic);
+    struct lasting_rate rate = send_rate(broker, topic);
+    double sent = DAY_S * rate.per_second;
+    double most = rate.brief ? BRIEF_HORIZON_S * rate.per_second : OUTLOOK_ENDLESS;
     double days = days_on_disk(broker, topic, log_days);
     double left = (sent * days) - held;
     bool expires = false;
@@ -70,7 +63,6 @@ struct topic_outlook topic_outlook(const struct broker *broker, const struct top
         expires |= queue_local_first(&topic->queues[i]) > 0 &&
                    (usage.store == 0 || topic->queues[i].offset_first > 0);
     }
-    return left <= 0
-               ? (struct topic_outlook){0}
-               : (struct topic_outlook){expires ? left / days : sent, least(left, OUTLOOK_ENDLESS)};
+    return left <= 0 ? (struct topic_outlook){0}
+                     : (struct topic_outlook){expires ? left / days : sent, least(left, most)};
 }

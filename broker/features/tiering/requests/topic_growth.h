@@ -7,7 +7,8 @@
 
 struct topic_outlook {
     double bytes_per_day; /* What is sent, less what expires. */
-    double bytes_left;    /* Until retention ends the growth; at most OUTLOOK_ENDLESS. */
+    /* Until retention ends the growth; at most OUTLOOK_ENDLESS, or an hour of a brief rate. */
+    double bytes_left;
 };
 
 #define OUTLOOK_ENDLESS 9e15 /* Still exact in JavaScript. */
