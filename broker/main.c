@@ -302,8 +302,12 @@ static int serve(const struct options *options, struct settings *settings, struc
              (unsigned long long)settings->node_id, view->plan.hosted);
     node_view_release(view);
     notify_supervisor(log, "READY=1");
-    while ((signal_number = allocator_await_signal(signals)) == SIGHUP) {
-        reload(options, settings, node, log);
+    unsigned waited_s = 0;
+    while ((signal_number = allocator_await_signal(signals, &waited_s)) == 0 ||
+           signal_number == SIGHUP) {
+        if (signal_number == SIGHUP) {
+            reload(options, settings, node, log);
+        }
         http_service_reload(http);
     }
     http_service_set_unready(http, "stopping");

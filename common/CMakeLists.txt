@@ -14,12 +14,13 @@ raftmq_library(raftmq_remoting SOURCES ${REMOTING_SOURCES}
 # dial: the part of net that Raft links use too.
 raftmq_library(raftmq_dial SOURCES net/dial.c net/listen_socket.c net/resolver.c
                net/cluster_key.c net/node_stream.c net/socket_copy.c net/tls.c net/tls_certificate.c
+               net/tls_expiry.c net/tls_rejection.c
                LINK raftmq_base PkgConfig::UV OpenSSL::SSL)
 
 # net: framed connections on libuv, with TLS by OpenSSL.
 file(GLOB NET_SOURCES CONFIGURE_DEPENDS net/*.c)
 list(FILTER NET_SOURCES EXCLUDE
-     REGEX "/(dial|listen_socket|resolver|cluster_key|node_stream|socket_copy|tls|tls_certificate)\\.c$")
+     REGEX "/(dial|listen_socket|resolver|cluster_key|node_stream|socket_copy|tls(_certificate|_expiry|_rejection)?)\\.c$")
 raftmq_library(raftmq_net SOURCES ${NET_SOURCES}
                LINK raftmq_dial raftmq_remoting raftmq_base PkgConfig::UV OpenSSL::SSL)
 

@@ -3,8 +3,6 @@
 #include "common/remoting/names.h"
 
 enum {
-    /* How long a request is remembered; clients ask for their routes every 30 s. */
-    MEMORY_MS = 45000,
     /* A topic is reported once a client has asked for this long. Tools, and a send that creates its
      * topic, ask only briefly. */
     PERSISTS_MS = 5000,
@@ -35,19 +33,25 @@ void missing_topics_note(struct mishaps *mishaps, struct slice topic, struct hos
     if (topic_name_valid(topic) && !topic_is_system(topic) && !slice_starts_with(topic, "%")) {
         const struct mishap_event event = {
             .kind = OBSERVED_TOPIC_MISSING, .key = "topic", .name = topic, .client = client};
-        mishaps_note(mishaps, &event, now_ms, MEMORY_MS);
+        mishaps_note(mishaps, &event, now_ms, MISHAP_MEMORY_MS);
     }
 }
 
 void missing_topics_report(const struct mishaps *mishaps, uint64_t now_ms, struct buf *out)
 {
     struct observations report;
+    uint64_t since_ms = now_ms > MISHAP_MEMORY_MS ? now_ms - MISHAP_MEMORY_MS : 0;
     observations_begin(&report, out);
     MAP_FOREACH(node, &mishaps->kinds[OBSERVED_TOPIC_MISSING])
     {
         const struct mishap *mishap = CONTAINER_OF(node, struct mishap, node);
-        if (mishap->persisted_ms >= PERSISTS_MS &&
-            mishap_begin(mishap, &report, now_ms > MEMORY_MS ? now_ms - MEMORY_MS : 0)) {
+        if (mishap->persisted_ms >= PERSISTS_MS && mishap_begin(mishap, &report, since_ms)) {
+            observation_end(&report);
+        }
+    }
+    MAP_FOREACH(node, &mishaps->kinds[OBSERVED_CREDENTIALS_REJECTED])
+    {
+        if (mishap_begin(CONTAINER_OF(node, struct mishap, node), &report, since_ms)) {
             observation_end(&report);
         }
     }

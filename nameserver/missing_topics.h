@@ -5,11 +5,14 @@
 
 #include "common/remoting/diagnosis/mishaps.h"
 
+/* How long a mishap is remembered; clients ask for their routes every 30 s. */
+enum { MISHAP_MEMORY_MS = 45000 };
+
 void missing_topics_note(struct mishaps *mishaps, struct slice topic, struct host client,
                          uint64_t now_ms);
 
 /* Appends a report (observations.h) of the missing topics, some of which may have been created
- * since. */
+ * since, and of the clients that TLS kept from asking (conn_mishap.h). */
 void missing_topics_report(const struct mishaps *mishaps, uint64_t now_ms, struct buf *out);
 
 enum { DELETED_TOPICS_KEPT = 1024 };

@@ -8,6 +8,7 @@ enum { SAMPLE_MS = 500, STALLED_MS = 5000 };
 static void sample(uv_timer_t *timer)
 {
     struct nameserver_monitor *monitor = timer->data;
+    http_server_reload(monitor->server);
     monitor->brokers = route_table_broker_count(monitor->nameserver->routes);
     monitor->topics = route_table_topic_count(monitor->nameserver->routes);
     monitor->connections = monitor->nameserver->connection_count;
@@ -79,12 +80,13 @@ static void handle(void *context, const struct http_request *request,
 }
 
 enum status nameserver_monitor_start(struct nameserver_monitor *monitor,
-                                     const struct nameserver *nameserver)
+                                     struct nameserver *nameserver)
 {
     struct http_options options = {.config = nameserver->options.settings,
                                    .log = nameserver->options.log,
                                    .handler = handle,
-                                   .context = monitor};
+                                   .context = monitor,
+                                   .expiry_ms = &nameserver->https_expiry_ms};
     monitor->nameserver = nameserver;
     monitor->started_ms = clock_wall_ms(clock_system());
     monitor->timer.data = monitor;

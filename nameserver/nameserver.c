@@ -1,6 +1,7 @@
 #include "nameserver/nameserver.h"
 
 #include "common/base/process/sandbox.h"
+#include "common/net/conn_mishap.h"
 #include "common/net/tls_config.h"
 #include "common/remoting/codes.h"
 #include "nameserver/container_routes.h"
@@ -85,7 +86,9 @@ enum status nameserver_new(const struct nameserver_options *options, struct name
         status = listener_open(&nameserver->listener, options->loop, host, on_pending, nameserver);
         if (status != STATUS_OK) {
             log_error(options->log, "cannot listen",
-                      "port=%u fix=\"free the port or set listenPort\"", host.port);
+                      "port=%u fix=\"free the port, set listenPort, or correct bindAddress if this "
+                      "host lacks that address\"",
+                      host.port);
         }
     }
     if (status != STATUS_OK) {
@@ -215,6 +218,11 @@ static void on_close(struct conn *conn, enum status why)
     struct connection *connection = conn_context(conn);
     struct nameserver *nameserver = connection->nameserver;
     (void)why;
+    struct mishap_event event;
+    if (conn_mishap(conn, &event)) {
+        mishaps_note(&nameserver->mishaps, &event, clock_monotonic_ms(nameserver->options.clock),
+                     MISHAP_MEMORY_MS);
+    }
     nameserver_forget(connection);
     admission_leave(connection);
     route_wait_forget(connection);

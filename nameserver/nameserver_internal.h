@@ -43,6 +43,7 @@ enum nameserver_access nameserver_access_of(int32_t code);
 struct nameserver {
     struct nameserver_options options;
     struct tls *tls; /* NULL: nothing is encrypted. */
+    _Atomic uint64_t https_expiry_ms;
     bool tls_only;
     bool key_required;
     struct admission admission;
@@ -89,7 +90,7 @@ struct request {
 void nameserver_answer(struct nameserver *nameserver, const struct command *command,
                        uint64_t connection_id, enum route_view view, struct command *response);
 
-/* As tls_expiry_ms(). */
+/* As tls_expiry_ms(), including HTTPS. */
 uint64_t nameserver_certificate_expiry_ms(const struct nameserver *nameserver);
 
 /* guard.c: respond to a command if its sender may send it. */

@@ -1,5 +1,6 @@
 /* Questions about routes, and what operators change in them. */
 #include "common/net/tls.h"
+#include "common/net/tls_expiry.h"
 #include "common/remoting/extension.h"
 #include "nameserver/nameserver_internal.h"
 
@@ -44,7 +45,8 @@ enum status nameserver_route(struct request *request)
 
 uint64_t nameserver_certificate_expiry_ms(const struct nameserver *nameserver)
 {
-    return tls_expiry_ms(nameserver->tls, uv_now(nameserver->options.loop));
+    return tls_expiry_earlier(tls_expiry_ms(nameserver->tls, uv_now(nameserver->options.loop)),
+                              nameserver->https_expiry_ms);
 }
 
 /* For `raftmq doctor`. */

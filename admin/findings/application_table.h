@@ -128,10 +128,13 @@
       "LIMIT=VALUE`][ `raftmq quota set --topic {topic} LIMIT=VALUE`][ `raftmq quota set "         \
       "--group {group} LIMIT=VALUE`].")                                                            \
     X(CREDENTIALS_REJECTED, "credentials-rejected", WARNING, "application",                        \
-      "requests fail to authenticate[; some have no credentials{unsigned}][; some name an "        \
-      "unknown user{unknownUser}][; the secret of user {user} is wrong, or the user is "           \
-      "disabled]; rejected: {count}[; clients: {clients}]",                                        \
-      "Configure the application with the access key and secret of a user.")                       \
+      "requests fail to authenticate[; some have no credentials{unsigned}][; some connect "        \
+      "without TLS, which tls.server.mode requires{plain}][; some have no valid client "           \
+      "certificate{uncertified}][; some name an unknown user{unknownUser}][; the secret of user "  \
+      "{user} is wrong, or the user is disabled]; rejected: {count}[; clients: {clients}]",        \
+      "[Turn on TLS in the application, as with -Dtls.enable=true in Java. {plain}][Give it a "    \
+      "current certificate from a CA in tls.server.trustCertPath. {uncertified}]With access "      \
+      "control, configure the application with the access key and secret of a user.")              \
     X(ACCESS_DENIED, "access-denied", WARNING, "application",                                      \
       "requests[ of {users}] lack the right {rights} on[ topic {topic}][ group {group}]; "         \
       "denied: {count}[; clients: {clients}]",                                                     \

@@ -20,18 +20,18 @@
     X(NODE_DOWN, "node-down", PROBLEM, "reach",                                                    \
       "node {node} ({host}) is down[ since {sinceTime}][, like its nameserver{nameserver}][; "     \
       "{awaited} cannot start without it][; no leader in {stopped}][; one more failure stops "     \
-      "{fragile}][; further failures that its broker groups survive: {tolerated}][; it may "       \
-      "only be cut off ({error})]",                                                                \
-      "[If it runs, it hangs, or its link is slow or loses large packets (MTU). {doubtful}]"       \
-      "Start or restart it, or check its address and the firewall. If it stops again, the last "   \
-      "ERROR in its log says why.[ If it is lost "                                                 \
-      "for good, add a replacement, and run `raftmq node decommission {node}`.{formed}][ Only"     \
-      " if a majority is lost for good, first run `raftmq broker-group unsafe-recover "            \
-      "BROKER` for each of {stopped}, and for raftmq.metadata if it has no leader either.]")       \
+      "{fragile}][; further failures that its broker groups survive: {tolerated}][; it may only "  \
+      "be cut off ({error})]",                                                                     \
+      "[If it runs, it hangs, or its link is slow or loses large packets (MTU). {doubtful}]Start"  \
+      " or restart it, or check its address and the firewall." IF_EXITS                            \
+      "[ If it is lost for good, add a replacement, and run `raftmq node decommission "            \
+      "{node}`.{formed}][ Only if a majority is lost for good, first run `raftmq broker-group "    \
+      "unsafe-recover BROKER` for each of {stopped}, and for raftmq.metadata if it has no leader"  \
+      " either.]")                                                                                 \
     X(NODE_ABSENT, "node-absent", WARNING, "node",                                                 \
       "node {node} ({host}) [has not joined yet{invited}][does not report to the cluster "         \
       "record{joined}]",                                                                           \
-      "Start it, or remove it with `raftmq node decommission {node}`.")                            \
+      "Start it, or remove it with `raftmq node decommission {node}`." IF_EXITS)                   \
     X(NODE_OBSTRUCTED, "node-obstructed", PROBLEM, "node", "node {node} reports: {error}",         \
       "Correct the cause; the node tries again by itself.")                                        \
     X(NODE_UNCHECKED, "node-unchecked", PROBLEM, "host",                                           \
@@ -39,14 +39,14 @@
       "Upgrade the node if it does not support the request; check its disk and its network if"     \
       " the request timed out.")                                                                   \
     X(NODE_DRAINED, "node-drained", WARNING, "node",                                               \
-      "node {node} ({host}) is drained, and leads none of {groups}",                               \
+      "node {node} ({host}) is drained, so it avoids leading {groups}",                            \
       "After the maintenance, run `raftmq node drain {node} --undo`.")                             \
     X(NODE_ID_WRONG, "node-id-wrong", PROBLEM, "link",                                             \
       "the process at {host} should be node {node}, but has [nodeId={actual}][another "            \
       "nodeId{unknown}]",                                                                          \
       "Set nodeId={node} there, or correct `nodes`, and restart it.")                              \
     X(NODE_ID_TAKEN, "node-id-taken", PROBLEM, "replica",                                          \
-      "the process at {host} is a copy of node {node}, which runs elsewhere",                      \
+      "the process at {host} has the id of node {node}, which runs elsewhere",                     \
       "Stop this copy of the node, or give it its own `nodes` and namesrvAddr.")                   \
     X(LINK_DOWN, "link-down", PROBLEM, "link",                                                     \
       "nodes that run have no Raft link[ to or from node {suspect}]: {links}[; connections "       \
@@ -59,8 +59,8 @@
       "nodes for low speed, the loss of large packets (MTU), and a firewall that drops ports "     \
       "{ports}. {unknown}]If that does not help, check `nodes` and raftListenAddress.")            \
     X(KEY_MISMATCH, "key-mismatch", PROBLEM, "link",                                               \
-      "[node {suspect} has another cluster key than the others][the nodes have different "         \
-      "cluster keys{general}]; these links fail in the handshake: {links}",                        \
+      "links fail in the handshake, as when [node {suspect} has another cluster key than the "     \
+      "others][the nodes have different cluster keys{general}]: {links}",                          \
       "Copy the same key file to all nodes, compare clusterKeyPath and clusterKeyMode, and "       \
       "restart the nodes whose settings you changed.")                                             \
     X(MEMBERS_DISAGREE, "members-disagree", PROBLEM, "link",                                       \
@@ -74,12 +74,11 @@
       "Use the same value in the configuration of all nodes, and restart those that you "          \
       "changed. Otherwise behavior changes when the leader does.")                                 \
     X(CERTIFICATE_EXPIRING, "certificate-expiring", WARNING, "certificate",                        \
-      "the TLS certificate of {hosts} expires at {expiryTime}, in {leftMs}",                       \
-      "Replace the certificate and its key. No restart is needed.")                                \
+      "a TLS certificate or CA of {hosts} expires at {expiryTime}, in {leftMs}", RENEW)            \
     X(CERTIFICATE_EXPIRED, "certificate-expired", PROBLEM, "certificate",                          \
-      "the TLS certificate of {hosts} expired at {expiryTime}, so peers that verify it cannot "    \
-      "connect",                                                                                   \
-      "Replace the certificate and its key. No restart is needed.")                                \
+      "a TLS certificate or CA of {hosts} expired[ at {expiryTime}][ by this machine's "           \
+      "clock{here}], so peers that verify it cannot connect",                                      \
+      RENEW)                                                                                       \
     X(CLOCK_SKEW, "clock-skew", PROBLEM, "clock",                                                  \
       "the clock of node {node} is [{aheadMs} ahead of][{behindMs} behind] [the group's "          \
       "time{inGroup}][this machine{here}]",                                                        \
@@ -111,8 +110,8 @@
     X(WAITING_FOR_NODE, "waiting-for-node", PROBLEM, "replica",                                    \
       "node {waiter} has lost the end of its log of {groups}, and does not vote until it hears "   \
       "from node {node}",                                                                          \
-      "Start node {node}. If it is lost for good, run `raftmq broker-group accept-loss BROKER` "   \
-      "for {groups}.")                                                                             \
+      "Start node {node}." IF_EXITS                                                                \
+      " If it is lost for good, run `raftmq broker-group accept-loss BROKER` for {groups}.")       \
     X(DATA_CORRUPT, "data-corrupt", PROBLEM, "replica",                                            \
       "node {node} has found corrupt data in {groups}",                                            \
       "Keep the other nodes running, so that it repairs itself, and check its disk.")              \
@@ -141,9 +140,9 @@
       "Check its host and network. After a repair, `raftmq leader transfer {group} -m {node} "     \
       "--temporary` ends the wait.")                                                               \
     X(FREQUENT_ELECTIONS, "frequent-elections", WARNING, "leader",                                 \
-      "the leader of {groups} timed out at least {count} times within 15 minutes",                 \
-      "Relieve the starved host or network, or raise electionTimeoutMs. This finding ends "        \
-      "within 15 minutes of the last timeout.")                                                    \
+      "the leader of {groups} timed out or disconnected at least {count} times within 15 minutes", \
+      "Relieve the starved host or network, or raise electionTimeoutMs. This finding ends within"  \
+      " 15 minutes of the last timeout.")                                                          \
     X(LOG_TIME_AHEAD, "log-time-ahead", WARNING, "clock",                                          \
       "{groups}: the log's time is {aheadMs} ahead of the clocks and runs at half speed",          \
       "Run NTP on every node. Delays and leases last twice as long until the clocks have caught"   \
@@ -166,14 +165,18 @@
       "Otherwise run `raftmq txn dismiss BROKER:POSITION`.")                                       \
     /* Nameservers and the addresses that clients get */                                           \
     X(NAMESERVER_DOWN, "nameserver-down", PROBLEM, "nameserver",                                   \
-      "the nameserver at {address} does not respond: {error}",                                     \
-      "[If it runs, check its link for low speed and lost packets. {unanswered}]"                  \
-      "[Make the names resolve on this machine, in DNS or /etc/hosts. {unresolved}]Start the "     \
-      "nameserver, or correct its address and the firewall.")                                      \
+      "the nameserver at {address} [does not respond{silent}][cannot be queried from "             \
+      "here{runs}]: {error}",                                                                      \
+      IF_TLS                                                                                       \
+      "[If it enforces TLS, add --tls. {dropped}][If it runs, check its link for low speed and "   \
+      "lost packets. {unanswered}][Make the names resolve on this machine, in DNS or /etc/hosts."  \
+      " {unresolved}][Start the nameserver, or correct its address and the firewall. If it exits"  \
+      " again, the last ERROR lines in its log say why{silent}][Check the address, and read its "  \
+      "log{runs}] (`journalctl -u raftmq-nameserver`).")                                           \
     X(NOTHING_REGISTERED, "nothing-registered", CRITICAL, "registration",                          \
       "no broker is registered at {addresses}",                                                    \
       "Start the nodes. If they run, compare their namesrvAddr and cluster key with the "          \
-      "nameservers', and ask one of them: `raftmq doctor --node HOST`.")                           \
+      "nameservers', and ask one of them: `raftmq doctor --node HOST`." IF_EXITS)                  \
     X(NO_ROUTE, "no-route", PROBLEM, "nameserver",                                                 \
       "the nameserver at {address} does not list the leader of {groups}",                          \
       "Check the network between them, the nodes' namesrvAddr and the cluster key, or restart "    \
@@ -184,29 +187,28 @@
       "takeOverRouteFrom.")                                                                        \
     X(ADDRESS_UNREACHABLE, "address-unreachable", PROBLEM, "reach",                                \
       "node {node} runs, but {groups} cannot be reached from here at {addresses}[: {errors}]",     \
-      IF_DROPPED                                                                                   \
-      "[Make the names resolve on this machine, in DNS or /etc/hosts. {unresolved}][The cause"     \
-      " is unknown: check the path for a firewall, a slow link or the loss of large packets "      \
-      "(MTU), and whether the node hangs. {unanswered}][Open these ports. {unconnected}]Or "       \
-      "advertise an address that clients can reach (nodes, externalAddress).")                     \
+      IF_DROPPED IF_TLS                                                                            \
+      "[Make the names resolve on this machine, in DNS or /etc/hosts. {unresolved}][The cause is"  \
+      " unknown: check the path for a firewall, a slow link or the loss of large packets (MTU), "  \
+      "and whether the node hangs. {unanswered}][Open these ports. {unconnected}]Or advertise an"  \
+      " address that clients can reach (nodes, externalAddress).")                                 \
     X(ROUTE_UNREACHABLE, "route-unreachable", PROBLEM, "route",                                    \
-      "clients are sent to {addresses} for {groups}, where no replica of it responds[ to this"     \
-      " machine: {errors}]",                                                                       \
-      IF_DROPPED                                                                                   \
-      "[Make the names resolve on this machine, in DNS or /etc/hosts. {unresolved}][The cause"     \
-      " is unknown: check the path for a firewall, a slow link or the loss of large packets "      \
-      "(MTU), and whether the node hangs. {unanswered}][Open these ports to this machine. "        \
+      "clients are sent to {addresses} for {groups}, where no replica of it responds[ to this "    \
+      "machine: {errors}]",                                                                        \
+      IF_DROPPED IF_TLS                                                                            \
+      "[Make the names resolve on this machine, in DNS or /etc/hosts. {unresolved}][The cause is"  \
+      " unknown: check the path for a firewall, a slow link or the loss of large packets (MTU), "  \
+      "and whether the node hangs. {unanswered}][Open these ports to this machine. "               \
       "{unconnected}]Check the node or load balancer at that address (nodes, stableAddress, "      \
-      "externalAddress).")                                                                         \
+      "externalAddress)." IF_EXITS)                                                                \
     X(OTHER_ADDRESS_UNREACHABLE, "other-address-unreachable", WARNING, "reach",                    \
       "clients get {addresses} from the setting {setting}, and cannot be served there from "       \
       "here[: {errors}]",                                                                          \
       "If this machine is where such clients run, open these ports, or correct the setting.")      \
     X(FLOATING_UNHELD, "floating-unheld", PROBLEM, "floating",                                     \
-      "no host of {groups} holds the floating address {address}",                                  \
+      "no host of {groups} holds the floating address {address}, among those that respond",        \
       "Run keepalived on every host, and read its log with `journalctl -u keepalived`. If no "     \
-      "host "                                                                                      \
-      "runs all broker groups, give each group its own address in floatingAddresses.")             \
+      "host runs all broker groups, give each group its own address in floatingAddresses.")        \
     X(FLOATING_CONTESTED, "floating-contested", PROBLEM, "floating",                               \
       "several hosts hold the floating address {address}: {hosts}",                                \
       "Let VRRP (IP protocol 112) pass between the hosts, and run keepalived on each.")            \
@@ -232,7 +234,8 @@
       "There, run `sudo raftmq-broker -c /etc/raftmq/broker.conf --write-keepalived` and "         \
       "`sudo systemctl reload-or-restart keepalived`.")                                            \
     X(NOT_RAFTMQ, "not-raftmq", PROBLEM, "reach",                                                  \
-      "the server at {addresses}, which is listed for {groups}, is no raftmq broker",              \
+      "the server at {addresses}, which is listed for {groups}, is no raftmq broker, or rejects "  \
+      "the status request",                                                                        \
       "Ignore this during a migration from Apache RocketMQ. Otherwise, give the two clusters "     \
       "separate nameservers.")                                                                     \
     X(STATUS_DENIED, "status-denied", PROBLEM, "access", "access denied[ by {addresses}]",         \
@@ -262,7 +265,7 @@
       "Check the permissions and quota of storePathRootDir. Replace the disk if `journalctl "      \
       "-k` shows that it fails.")                                                                  \
     X(RETENTION_BLOCKED, "retention-blocked", PROBLEM, "retention",                                \
-      "{groups}: retention is blocked, so the disks keep filling",                                 \
+      "{groups}: retention is blocked, so it frees no disk space",                                 \
       "Add disk space[, or run `raftmq config set fileReservedTimeMs={freeingAge}ms -b "           \
       "{groups}`, which deletes all messages older than {freeingMs}, and once the space is free "  \
       "`raftmq config unset fileReservedTimeMs -b {groups}`]." IN_FORCE)                           \
@@ -285,10 +288,10 @@
       "do not get all of its messages",                                                            \
       "Run `raftmq topic create {topic} --queues {count} -b BROKER` for each.")                    \
     X(RETENTION_PAUSED, "retention-paused", WARNING, "retention",                                  \
-      "{groups}: retention is paused, so the disks keep filling",                                  \
+      "{groups}: retention is paused, so old messages do not expire",                              \
       "`raftmq config set retentionPaused=false` resumes it." IN_FORCE)                            \
     X(DELETED_EARLY, "deleted-early", WARNING, "retention",                                        \
-      "{groups}: {count} messages were deleted early because disks were full[, last at "           \
+      "{groups}: {count} messages were deleted early so far to free disk space[, last at "         \
       "{lastTime}]",                                                                               \
       "Add disk space, or keep less. This finding ends a day after the last such "                 \
       "deletion." SHORTEN_RETENTION)                                                               \
@@ -311,16 +314,16 @@
       "Without one, the cluster cannot be scaled, and users miss broker groups that are down or"   \
       " new.")                                                                                     \
     X(RECORD_NO_LEADER, "record-no-leader", PROBLEM, "metadata",                                   \
-      "raftmq.metadata: no leader that the brokers can reach; clients are served, but the "        \
-      "topology cannot change",                                                                    \
-      "Start its nodes (raftmq broker-group list). If they run, check their logs, metadata "       \
-      "ports and certificates. If most are lost for good, run `raftmq broker-group "               \
-      "unsafe-recover raftmq.metadata`.")                                                          \
+      "raftmq.metadata: no leader that the brokers can reach; this alone does not stop clients, "  \
+      "but the topology cannot change",                                                            \
+      "Start its nodes (raftmq broker-group list)." IF_EXITS                                       \
+      " If they run, check their logs, metadata ports and certificates. If most are lost for "     \
+      "good, run `raftmq broker-group unsafe-recover raftmq.metadata`.")                           \
     X(RECORD_VOTER_LOST, "record-voter-lost", PROBLEM, "voter",                                    \
-      "raftmq.metadata: its voter on node {node} [is down{down}][is cut off from the leader, or"   \
-      " far behind{cut}]",                                                                         \
+      "raftmq.metadata: its voter on node {node} [is down or unreachable{down}][is cut off from "  \
+      "the leader, or far behind{cut}]",                                                           \
       "Start that node, or open the metadata ports between the nodes. Decommission it if it is "   \
-      "gone for good.")                                                                            \
+      "gone for good." IF_EXITS)                                                                   \
     X(RECORD_DRIFT, "record-drift", NOTE, "drift",                                                 \
       "{groups}: [it is behind the record{behind}][it does not report to the record, which "       \
       "needs feature level 3 and the metadata group's ports{silent}]; pending changes: {count}",   \
@@ -350,6 +353,7 @@
     X(NO_LEADER, REPLICA_RECOVERING, "groups")                                                     \
     X(NO_LEADER, REPLICA_CLOSED, "groups")                                                         \
     X(NO_LEADER, ADDRESS_UNREACHABLE, "groups")                                                    \
+    X(NO_LEADER, CERTIFICATE_EXPIRED, "groups")                                                    \
     X(NO_LEADER, LINK_DOWN, "groups")                                                              \
     X(NO_LEADER, KEY_MISMATCH, "groups")                                                           \
     X(NO_LEADER, MEMBERS_DISAGREE, "groups")                                                       \
@@ -398,6 +402,8 @@
     X(NODE_ON_PROBATION, NODE_DOWN, "node")                                                        \
     X(NODE_ON_PROBATION, LINK_DOWN, "node")                                                        \
     X(FLOATING_UNHELD, ADDRESS_UNREACHABLE, "groups")                                              \
+    X(FLOATING_UNHELD, CERTIFICATE_EXPIRED, "groups")                                              \
+    X(ROUTE_UNREACHABLE, CERTIFICATE_EXPIRED, "addresses")                                         \
     X(ROUTE_UNREACHABLE, FLOATING_UNREACHABLE, "addresses")                                        \
     X(ROUTE_UNREACHABLE, NODE_DOWN, "addresses")                                                   \
     X(ROUTE_UNREACHABLE, ADDRESS_UNREACHABLE, "addresses")                                         \

@@ -1,6 +1,7 @@
 #include "admin/findings/of_addresses.h"
 
 #include "admin/cluster/replica_status.h"
+#include "admin/findings/of_handshakes.h"
 #include "admin/findings/survey.h"
 #include "admin/format/output.h"
 #include "common/net/dial.h"
@@ -26,7 +27,9 @@ static bool serves_group(struct cli *cli, const char *address, const char *group
     bool serves = strcmp(json_member_word(status, "group"), group) == 0;
     if (reply.response == NULL) {
         json_object_set_new(evidence, "errors", json_pack("[s]", reply.error.remark));
-        json_object_set_new(evidence, cli_failure_kind(address, &reply), json_true());
+        json_object_set_new(evidence,
+                            handshake_flag(reply.error.remark, cli_failure_kind(address, &reply)),
+                            json_true());
     }
     json_decref(status);
     cli_reply_close(&reply);

@@ -3,6 +3,7 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/findings/finding.h"
 #include "admin/findings/of_bounds.h"
+#include "admin/findings/of_handshakes.h"
 #include "admin/findings/of_replicas.h"
 #include "admin/findings/of_starts.h"
 #include "admin/format/output.h"
@@ -97,6 +98,23 @@ static void judge_routes(const char *address, const struct brokers *known, const
     json_decref(missing);
 }
 
+static void judge_failure(const char *address, const struct cli_reply *reply, json_t *findings)
+{
+    const char *colon = strrchr(address, ':');
+    bool responded = reply->response != NULL;
+    const char *failure = responded ? "" : reply->error.remark;
+    if (handshake_judge_expiry(failure, address, NULL, findings)) {
+        finding_symptom(findings, "nameserver", address, failure);
+        return;
+    }
+    finding_add(findings, FINDING_NAMESERVER_DOWN, address,
+                json_pack("{s:s, s:s%, s:o, s:b, s:b}", "address", address, "host", address,
+                          colon != NULL ? (size_t)(colon - address) : strlen(address), "error",
+                          json_slice(responded ? reply->command.remark : slice_text(failure)),
+                          handshake_flag(failure, cli_failure_kind(address, reply)), !responded,
+                          responded || handshake_was_rejected(failure) ? "runs" : "silent", true));
+}
+
 json_t *nameserver_findings(const struct cli *cli, const json_t *groups, json_t *findings)
 {
     struct cli quiet = cli_quiet(cli);
@@ -116,14 +134,7 @@ json_t *nameserver_findings(const struct cli *cli, const json_t *groups, json_t 
             judge_version(address, &reply.command, groups, findings);
             take_callers(&reply.command, callers);
         } else {
-            const char *colon = strrchr(address, ':');
-            struct slice error =
-                reply.response != NULL ? reply.command.remark : slice_text(reply.error.remark);
-            finding_add(findings, FINDING_NAMESERVER_DOWN, address,
-                        json_pack("{s:s, s:s%, s:o, s:b}", "address", address, "host", address,
-                                  colon != NULL ? (size_t)(colon - address) : strlen(address),
-                                  "error", json_slice(error), cli_failure_kind(address, &reply),
-                                  reply.response == NULL));
+            judge_failure(address, &reply, findings);
         }
         brokers_close(&known);
         cli_reply_close(&reply);

@@ -1,6 +1,7 @@
 #include "admin/findings/of_nodes.h"
 
 #include "admin/cluster/replica_status.h"
+#include "admin/findings/of_handshakes.h"
 #include "admin/format/output.h"
 #include "common/base/min_max.h"
 
@@ -120,14 +121,18 @@ static bool lost_nameserver(const struct sighting *at, const json_t *findings)
 /* Adds what this machine saw when it called the replica. */
 static json_t *with_error(json_t *evidence, const struct sighting *at)
 {
-    json_object_update_new(evidence,
-                           json_pack("{s:[s], s:b}", "errors", json_member_word(at->row, "error"),
-                                     json_member_word(at->row, "errorKind"), true));
+    const char *error = json_member_word(at->row, "error");
+    const char *flag = handshake_flag(error, json_member_word(at->row, "errorKind"));
+    json_object_update_new(evidence, json_pack("{s:[s], s:b}", "errors", error, flag, true));
     return evidence;
 }
 
 static void judge_silence(const struct sighting *at, json_t *findings)
 {
+    const char *error = json_member_word(at->row, "error");
+    if (handshake_judge_expiry(error, at->address, at->name, findings)) {
+        return;
+    }
     struct hearsay said = ask_peers(at);
     // Only a failed or lost connection suggests that the replica has stopped.
     const char *kind = json_member_word(at->row, "errorKind");
@@ -136,7 +141,7 @@ static void judge_silence(const struct sighting *at, json_t *findings)
         finding_add(findings, FINDING_ROUTE_UNREACHABLE, at->name, with_error(addressed(at), at));
     } else if (said.resyncing) {
         finding_on_node(findings, FINDING_REPLICA_RECOVERING, at, addressed(at));
-    } else if (said.heard || (!closed && node_runs(at))) {
+    } else if (said.heard || handshake_was_rejected(error) || (!closed && node_runs(at))) {
         finding_on_node(findings, FINDING_ADDRESS_UNREACHABLE, at, with_error(addressed(at), at));
     } else if (node_runs(at)) {
         finding_on_node(findings, FINDING_REPLICA_CLOSED, at, addressed(at));

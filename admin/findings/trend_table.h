@@ -17,8 +17,8 @@
       "Unless you did that, read its log and `journalctl -k`, and check its liveness probe. "      \
       "This finding ends within {spanMs} of the last restart.")                                    \
     X(STARTED_EMPTY, "started-empty", WARNING, "restarts",                                         \
-      "node {node} ({host}) started without its data of {groups} {agoMs} ago, and got it from "    \
-      "the other nodes",                                                                           \
+      "node {node} ({host}) started without its data of {groups} {agoMs} ago, and so depended on"  \
+      " the other nodes",                                                                          \
       "Unless you replaced its disk, check that storePathRootDir is on a persistent volume that "  \
       "is mounted. This finding ends after a day, or with a restart that finds the data.")         \
     X(DISK_GROWING, "disk-growing", WARNING, "growth",                                             \

@@ -12,6 +12,7 @@
 #include "common/base/min_max.h"
 #include "common/base/process/descriptors.h"
 #include "common/net/conn.h"
+#include "common/net/conn_mishap.h"
 #include "common/net/conn_share.h"
 #include "common/net/listener.h"
 #include "common/net/loop_clock.h"
@@ -230,7 +231,13 @@ static void on_close(struct conn *conn, enum status why)
     struct connection *connection = conn_context(conn);
     (void)why;
     if (connection != NULL) {
-        CONTAINER_OF(connection->gateway, struct grpc_service, gateway)->connection_count--;
+        struct grpc_service *service =
+            CONTAINER_OF(connection->gateway, struct grpc_service, gateway);
+        struct mishap_event event;
+        if (conn_mishap(conn, &event)) {
+            node_board_post_mishap(service->board, &event);
+        }
+        service->connection_count--;
         descriptor_return_client();
         http2_close(connection);
     }

@@ -77,12 +77,12 @@ void allocator_tune(const struct settings *settings)
 
 #endif
 
-int allocator_await_signal(const sigset_t *signals)
+int allocator_await_signal(const sigset_t *signals, unsigned *waited_s)
 {
-    const struct timespec period = {.tv_sec = 60};
-    int number;
-    while ((number = sigtimedwait(signals, NULL, &period)) < 0) {
+    enum { RELEASE_PERIOD_S = 60 };
+    int number = sigtimedwait(signals, NULL, &(struct timespec){.tv_sec = 1});
+    if (number < 0 && ++*waited_s % RELEASE_PERIOD_S == 0) {
         release_holes();
     }
-    return number;
+    return number < 0 ? 0 : number;
 }

@@ -9,8 +9,9 @@
 
 /* Call before any other thread starts. */
 void allocator_tune(const struct settings *settings);
-/* Waits for one of these blocked signals, and returns it. Meanwhile it gives free memory back to
- * the kernel once a minute, which may make other threads wait for their malloc arena. */
-int allocator_await_signal(const sigset_t *signals);
+/* Waits a second for one of these blocked signals, and returns it or 0. By counting in *waited_s,
+ * it gives free memory back to the kernel once a minute, which may make other threads wait for
+ * their malloc arena. */
+int allocator_await_signal(const sigset_t *signals, unsigned *waited_s);
 
 #endif

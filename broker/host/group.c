@@ -290,7 +290,12 @@ void group_on_tick(uv_timer_t *timer)
     ticks_pace_heartbeats(host);
     replica_host_send_reports(host->replica);
     group_access_tick(host, now);
-    group_tls_tick(&host->tls, uv_now(&host->loop));
+    // The diagnosis does not ask the metadata group about applications.
+    struct mishap_event event;
+    while (!host->group->metadata && node_board_take_mishap(host->board, &event)) {
+        group_clients_note_mishap(host, &event);
+    }
+    group_tls_tick(&host->tls, uv_now(&host->loop), host->signals->https_expiry_ms);
     group_look_at_disk(host, now);
     group_watch_faults(host, now);
     group_succession_tick(host, now);

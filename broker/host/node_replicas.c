@@ -9,8 +9,10 @@
 #include "common/base/process/descriptors.h"
 #include "common/base/settings/config_syntax.h"
 #include "common/base/states.h"
+#include "common/net/listen_socket.h"
 #include "common/net/listener.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -241,8 +243,9 @@ static bool find_obstacle(const struct node_replicas *replicas, const struct gro
     for (size_t i = 0; i < sizeof binds / sizeof binds[0]; i++) {
         char text[HOST_TEXT_SIZE];
         if (!listener_can_open(binds[i])) {
-            snprintf(problem, PROBLEM_SIZE, "%s cannot listen on %s; free the port",
-                     group->name.text, host_text(binds[i], text));
+            const char *advice = errno == EADDRNOTAVAIL ? LISTEN_ADDRESS_ADVICE : "free the port";
+            snprintf(problem, PROBLEM_SIZE, "%s cannot listen on %s; %s", group->name.text,
+                     host_text(binds[i], text), advice);
             return true;
         }
     }

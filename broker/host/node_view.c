@@ -1,15 +1,20 @@
 #include "broker/host/node_view.h"
 
 #include "broker/host/group_feed.h"
+#include "common/remoting/diagnosis/mishaps.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
+
+enum { MISHAPS_MAX = 64 };
 
 struct node_board {
     uv_mutex_t lock; /* Keeps the newest view alive while a reader takes its reference. */
     struct node_view *_Atomic newest;
     bool monitored;
-    struct record_obstacle obstacle; /* Guarded by `lock`. */
+    struct record_obstacle obstacle;          /* Guarded by `lock`. */
+    struct mishap_event mishaps[MISHAPS_MAX]; /* Guarded by `lock`. */
+    _Atomic size_t mishap_count;
     struct node_signals signals;
 };
 
@@ -75,6 +80,29 @@ struct record_obstacle node_board_obstacle(struct node_board *board)
     struct record_obstacle obstacle = board->obstacle;
     uv_mutex_unlock(&board->lock);
     return obstacle;
+}
+
+void node_board_post_mishap(struct node_board *board, const struct mishap_event *event)
+{
+    uv_mutex_lock(&board->lock);
+    if (board->mishap_count < MISHAPS_MAX) {
+        board->mishaps[board->mishap_count++] = *event;
+    }
+    uv_mutex_unlock(&board->lock);
+}
+
+bool node_board_take_mishap(struct node_board *board, struct mishap_event *event)
+{
+    if (board->mishap_count == 0) {
+        return false;
+    }
+    uv_mutex_lock(&board->lock);
+    bool found = board->mishap_count > 0;
+    if (found) {
+        *event = board->mishaps[--board->mishap_count];
+    }
+    uv_mutex_unlock(&board->lock);
+    return found;
 }
 
 void node_board_post(struct node_board *board, struct node_view *view)

@@ -9,6 +9,7 @@
 #include "broker/host/storage/run_history.h"
 
 struct group_feed;
+struct mishap_event;
 
 struct node_view {
     _Atomic size_t references;
@@ -41,6 +42,7 @@ struct node_signals {
     _Atomic uint64_t grpc_connections;
     _Atomic uint64_t grpc_topics;
     _Atomic uint64_t grpc_topics_max;
+    _Atomic uint64_t https_expiry_ms; /* See http_options.expiry_ms. */
     struct floating_signals floating;
     struct run_history runs; /* Set before the groups start. */
 };
@@ -62,6 +64,11 @@ struct record_obstacle {
 };
 void node_board_set_obstacle(struct node_board *board, const struct record_obstacle *obstacle);
 struct record_obstacle node_board_obstacle(struct node_board *board);
+
+/* Passes a conn_mishap() from the gateway to whichever broker group takes it first. Events beyond a
+ * small bound are dropped. Taking needs no lock while there is none. */
+void node_board_post_mishap(struct node_board *board, const struct mishap_event *event);
+bool node_board_take_mishap(struct node_board *board, struct mishap_event *event);
 
 /* Makes `view` the newest, and takes over one reference to it. The view must not change
  * afterwards. */

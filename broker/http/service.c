@@ -146,7 +146,8 @@ enum status http_service_start(const struct settings *settings, struct node_boar
                                          .log = log,
                                          .client_bind = settings->base.client_bind,
                                          .handler = handle,
-                                         .context = service};
+                                         .context = service,
+                                         .expiry_ms = &node_board_signals(board)->https_expiry_ms};
     readings_init(&service->readings, settings, board);
     // A replica opens its own ports before it is ready, but the gateway starts after all replicas.
     if (config_integer(settings->config, "grpcServerPort") != 0) {

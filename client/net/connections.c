@@ -3,6 +3,7 @@
 #include "client/client.h"
 #include "client/heartbeat.h"
 #include "client/server_requests.h"
+#include "common/net/tls_rejection.h"
 
 #include <stdlib.h>
 
@@ -127,6 +128,9 @@ void connections_explain(const struct connections *connections, struct host host
     } else if (status == STATUS_TIMED_OUT) {
         error_set(error, mapped, "%s from %s: %s", status_text(status), address,
                   obstacle != NULL ? obstacle : "connected, but silent");
+    } else if (obstacle != NULL && slice_starts_with(slice_text(obstacle), TLS_REJECTION)) {
+        // In TLS 1.3, a server rejects a client's certificate after the client has begun to send.
+        error_set(error, mapped, "%s (%s): %s", status_text(status), address, obstacle);
     } else {
         error_set(error, mapped, "%s (%s)", status_text(status), address);
     }

@@ -2,11 +2,14 @@
  * socket. */
 #include "common/http/server.h"
 
+#include "common/base/clock.h"
 #include "common/base/decimal.h"
 #include "common/base/file.h"
+#include "common/base/map.h"
 #include "common/base/scoped.h"
 #include "common/http/deadlines.h"
 #include "common/net/listen_socket.h"
+#include "common/net/tls_expiry.h"
 #include "common/remoting/json_text.h"
 
 #include <arpa/inet.h>
@@ -15,6 +18,7 @@
 #include <microhttpd.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -25,6 +29,7 @@ enum {
      * rejects oversized headers. */
     CONNECTION_MEMORY = 512 * 1024,
     PEM_MAX = 256 * 1024,
+    RETRY_MS = 10000,
 };
 
 #define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
@@ -43,6 +48,8 @@ struct http_server {
     struct deadlines *deadlines;
     struct MHD_Daemon *daemon;
     struct identity identity;
+    uint64_t stamp;    /* Of the files when they were last read. */
+    uint64_t retry_ms; /* When to read them again although they have not changed. */
 };
 
 /* --- Requests ----------------------------------------------------------------------------- */
@@ -317,10 +324,29 @@ enum status http_server_check(const struct config *config)
     return identity_read(config, &identity);
 }
 
+/* Changes when the certificate or the key is written or replaced. */
+static uint64_t read_stamp(const struct config *config)
+{
+    static const char *const keys[] = {"httpTlsCertPath", "httpTlsKeyPath"};
+    uint64_t stamp = 0;
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        struct stat file;
+        if (stat(config_text(config, keys[i]), &file) == 0) {
+            const uint64_t parts[] = {stamp, file.st_ino, (uint64_t)file.st_size,
+                                      (uint64_t)file.st_ctim.tv_sec,
+                                      (uint64_t)file.st_ctim.tv_nsec};
+            stamp = map_hash(slice_of(parts, sizeof parts));
+        }
+    }
+    return stamp;
+}
+
 /* Start a daemon with the current certificate, then stop the previous one. */
 static enum status replace_daemon(struct http_server *server)
 {
     struct identity identity = {0};
+    server->stamp = read_stamp(server->options.config);
+    server->retry_ms = clock_monotonic_ms(clock_system()) + RETRY_MS;
     if (identity_read(server->options.config, &identity) != STATUS_OK) {
         identity_close(&identity);
         return STATUS_INVALID_ARGUMENT;
@@ -355,6 +381,10 @@ static enum status replace_daemon(struct http_server *server)
     identity_close(&server->identity);
     server->daemon = daemon;
     server->identity = identity;
+    server->retry_ms = UINT64_MAX;
+    if (server->tls && server->options.expiry_ms != NULL) {
+        *server->options.expiry_ms = tls_expiry_of_pem(buf_slice(&identity.certificate));
+    }
     return STATUS_OK;
 }
 
@@ -393,7 +423,10 @@ enum status http_server_start(const struct http_options *options, struct http_se
 
 void http_server_reload(struct http_server *server)
 {
-    if (server != NULL && server->tls && replace_daemon(server) == STATUS_OK) {
+    bool due = server != NULL && server->tls &&
+               (read_stamp(server->options.config) != server->stamp ||
+                clock_monotonic_ms(clock_system()) >= server->retry_ms);
+    if (due && replace_daemon(server) == STATUS_OK) {
         log_info(server->options.log, "HTTPS certificate reloaded", "");
     }
 }

@@ -63,6 +63,8 @@ struct http_options {
     struct host client_bind; /* The default of httpListenAddress. */
     http_handler *handler;
     void *context;
+    /* Optional. Receives tls_expiry_of_pem() of each certificate that the server starts to use. */
+    _Atomic uint64_t *expiry_ms;
 };
 
 struct http_server;
@@ -76,8 +78,8 @@ WARN_UNUSED enum status http_server_start(const struct http_options *options,
                                           struct http_server **out);
 
 /* http_server_reload() and http_server_stop() accept NULL, wait for running handlers, and must run
- * on the thread that started the server. A reload reads the certificate again, and keeps the old
- * one if the new one is invalid. */
+ * on the thread that started the server. Call the reload about once a second: it does nothing
+ * unless the certificate's files have changed, and keeps the old one if the new one is invalid. */
 void http_server_reload(struct http_server *server);
 void http_server_stop(struct http_server *server);
 

@@ -296,6 +296,9 @@ const char *conn_obstacle(const struct conn *conn)
         return dial_error_text(conn->dial_error != 0 ? conn->dial_error
                                                      : dial_timeout_error(conn->dial));
     }
+    if (conn->tls_rejection != NULL) {
+        return conn->tls_rejection;
+    }
     if (conn->why == STATUS_CONNECT_FAILED) {
         return "the TLS handshake failed";
     }

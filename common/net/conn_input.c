@@ -114,6 +114,9 @@ static bool begin(struct conn *conn)
                  encrypts ? "rejected a TLS connection: tls.server.mode disables TLS"
                           : "rejected a plain connection: tls.server.mode requires TLS",
                  CONN_PEER_FORMAT, CONN_PEER_ARGS(conn));
+        // Only a remoting frame or HTTP/2's preface shows a client, as opposed to a health check.
+        conn->plain_rejected =
+            conn->in.data[0] == 0 || slice_starts_with(buf_slice(&conn->in), "PRI");
         conn_close(conn, STATUS_NOT_SUPPORTED);
         return false;
     }
@@ -147,6 +150,7 @@ static bool decrypt(struct conn *conn)
     if (status != STATUS_OK) {
         log_warn(conn->log, "connection closed: TLS failed", CONN_PEER_FORMAT " error=\"%s\"",
                  CONN_PEER_ARGS(conn), why);
+        conn->tls_rejection = tls_session_rejection(conn->session);
         conn_close(conn, status);
         return false;
     }

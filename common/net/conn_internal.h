@@ -73,6 +73,8 @@ struct conn {
     uint32_t origin;
     bool failed_login;
     bool trusted;
+    const char *tls_rejection; /* See tls_rejection(). */
+    bool plain_rejected;
     enum status why;
     int dial_error; /* Of libuv; 0 unless connecting has failed. */
     int handles_open;

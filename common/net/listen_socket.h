@@ -9,4 +9,9 @@
  * port. "::" accepts IPv4 too, and only IPv4 on a system without IPv6. Blocks to resolve a name. */
 int listen_socket(struct host host, int backlog, uint32_t *port);
 
+/* The fix for EADDRNOTAVAIL on a node. */
+#define LISTEN_ADDRESS_ADVICE                                                                      \
+    "this host lacks that address: correct `nodes`, or behind NAT set listenAddress and "          \
+    "raftListenAddress"
+
 #endif

@@ -3,6 +3,8 @@
 #include "common/base/security/system_trust.h"
 #include "common/net/cluster_key.h"
 #include "common/net/tls_certificate.h"
+#include "common/net/tls_expiry.h"
+#include "common/net/tls_rejection.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -32,6 +34,7 @@ struct tls {
     uint64_t turn_ms;                /* Of the last turn in which a session began, */
     unsigned begun;                  /* and how many did. */
     struct cluster_keys keys;
+    uint64_t expiry_ms;
     bool http2;
 };
 
@@ -40,6 +43,7 @@ struct tls_session {
     const struct tls_options *options;
     struct slice received; /* What is left of it, during tls_session_receive(). */
     struct buf out;
+    const char *rejection;
     bool agreed; /* The handshake is done. */
 };
 
@@ -270,6 +274,11 @@ static bool renew(struct tls *tls, uint64_t now_ms, char why[TLS_WHY_SIZE])
     }
     SSL_CTX_free(tls->context); // Sessions hold it as long as they need it.
     tls->context = context;
+    bool verifies =
+        is_set(tls->options.trust_file) && SSL_CTX_get_verify_mode(context) != SSL_VERIFY_NONE;
+    tls->expiry_ms = tls_expiry_earlier(
+        is_set(tls->options.certificate_file) ? tls_expiry_of_identity(context) : 0,
+        verifies ? tls_expiry_of_trust(context) : 0);
     if (tls->method == NULL) {
         tls->method = make_method();
     }
@@ -318,27 +327,14 @@ static void renew_or_keep(struct tls *tls, uint64_t now_ms)
     }
 }
 
-static uint64_t expiry_of(const X509 *certificate)
-{
-    struct tm end;
-    time_t seconds = ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1 ? timegm(&end) : 0;
-    return seconds > 0 ? (uint64_t)seconds * 1000 : 1;
-}
-
 uint64_t tls_expiry_ms(struct tls *tls, uint64_t now_ms)
 {
-    if (tls == NULL || !is_set(tls->options.certificate_file)) {
+    if (tls == NULL ||
+        (!is_set(tls->options.certificate_file) && !is_set(tls->options.trust_file))) {
         return 0;
     }
     renew_or_keep(tls, now_ms);
-    STACK_OF(X509) *chain = NULL;
-    uint64_t first_ms = expiry_of(SSL_CTX_get0_certificate(tls->context));
-    SSL_CTX_get0_chain_certs(tls->context, &chain);
-    for (int i = 0; i < sk_X509_num(chain); i++) {
-        uint64_t ms = expiry_of(sk_X509_value(chain, i));
-        first_ms = ms < first_ms ? ms : first_ms;
-    }
-    return first_ms;
+    return tls->expiry_ms;
 }
 
 /* --- Sessions ----------------------------------------------------------------------------- */
@@ -466,11 +462,17 @@ enum status tls_session_receive(struct tls_session *session, struct slice receiv
     int error = result == 1 ? SSL_ERROR_NONE : SSL_get_error(session->ssl, result);
     if (error == SSL_ERROR_SSL || error == SSL_ERROR_SYSCALL) {
         explain(session, why);
+        session->rejection = session->options->key_only ? NULL : tls_rejection(session->ssl);
         ERR_clear_error();
         return session->agreed ? STATUS_REFUSED : STATUS_CONNECT_FAILED;
     }
     session->agreed = SSL_is_init_finished(session->ssl);
     return STATUS_OK; // Also if nothing more will be said: then the end of the connection follows.
+}
+
+const char *tls_session_rejection(const struct tls_session *session)
+{
+    return session->rejection;
 }
 
 bool tls_session_agreed(const struct tls_session *session)

@@ -52,7 +52,7 @@ WARN_UNUSED enum status tls_new(const struct tls_options *options, struct tls **
 /* After its sessions. NULL is harmless. */
 void tls_free(struct tls *tls);
 
-/* When the first certificate of our chain expires, in milliseconds since the epoch; 0 without a
+/* When our chain, its CA or the last CA for peers expires (tls_expiry.h); 0 without a
  * certificate file, or for NULL. Reads changed files first, as a session at this time would. */
 uint64_t tls_expiry_ms(struct tls *tls, uint64_t now_ms);
 
@@ -83,6 +83,9 @@ void tls_session_free(struct tls_session *session);
  *   STATUS_REFUSED         the same, found out later; something may have been said */
 WARN_UNUSED enum status tls_session_receive(struct tls_session *session, struct slice received,
                                             struct buf *said, char why[TLS_WHY_SIZE]);
+
+/* tls_rejection() of the error that ended the session. */
+const char *tls_session_rejection(const struct tls_session *session);
 
 /* Have the sides agreed? Before that neither has said anything. */
 bool tls_session_agreed(const struct tls_session *session);

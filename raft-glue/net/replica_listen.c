@@ -45,7 +45,8 @@ enum status replica_listen(uv_loop_t *loop, uv_tcp_t *tcp, struct host host,
         struct buf text = {0};
         int reason = errno;
         replica_address_format(host, address);
-        buf_printf(&text, "cannot listen on %s: %s", address, strerror(reason));
+        buf_printf(&text, "cannot listen on %s: %s", address,
+                   reason == EADDRNOTAVAIL ? LISTEN_ADDRESS_ADVICE : strerror(reason));
         buf_text(&text);
         *error = (char *)buf_take(&text);
         return STATUS_IO;

@@ -33,7 +33,7 @@ LAYERS = [
     ("common/archive/", BASE + ["common/archive/", "common/net/cluster_key.h"],
      ["curl/curl.h", "expat.h", "openssl"]),
     ("common/http/", BASE + ["common/remoting/json_text.h", "common/net/listen_socket.h",
-                             "common/http/"], ["microhttpd.h"]),
+                             "common/net/tls_expiry.h", "common/http/"], ["microhttpd.h"]),
     ("broker/grpc/service.", ["common/", "broker/"], ["uv.h"]),
     ("broker/grpc/", BASE + ["common/remoting/", "broker/grpc/", "broker/core/config/settings.h",
                              "broker/core/config/settings_nameservers.h",

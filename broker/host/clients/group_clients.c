@@ -2,8 +2,11 @@
 #include "broker/core/channel/request_origin.h"
 #include "broker/host/group_internal.h"
 #include "common/base/process/descriptors.h"
+#include "common/net/conn_mishap.h"
+#include "common/net/listen_socket.h"
 #include "common/net/moving_address.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 enum {
@@ -125,6 +128,12 @@ bool group_clients_has_member(const struct group_host *host, uint64_t id)
     return false;
 }
 
+void group_clients_note_mishap(struct group_host *host, const struct mishap_event *event)
+{
+    mishaps_note(&host->broker.mishaps, event, clock_monotonic_ms(host->broker.ports->clock),
+                 host->settings->finding_delay_ms);
+}
+
 void group_clients_tick(struct group_host *host)
 {
     struct group_clients *clients = &host->clients;
@@ -192,6 +201,10 @@ static void on_conn_close(struct conn *conn, enum status why)
     struct client_conn *client = conn_context(conn);
     struct group_host *host = client->host;
     (void)why;
+    struct mishap_event event;
+    if (conn_mishap(conn, &event)) {
+        group_clients_note_mishap(host, &event);
+    }
     host->clients.count--;
     heap_remove(&host->clients.ordinary, &client->ordinary);
     if (host->clients.ordinary.count == 0) {
@@ -296,9 +309,10 @@ enum status group_clients_open(struct group_host *host)
         listener_open(&host->clients.listener, &host->loop, address, group_on_pending, host);
     if (status != STATUS_OK) {
         char text[HOST_TEXT_SIZE];
-        log_error(&host->log, "cannot listen for clients",
-                  "address=%s: check that the port is free; behind NAT, set listenAddress",
-                  host_text(address, text));
+        const char *advice =
+            errno == EADDRNOTAVAIL ? LISTEN_ADDRESS_ADVICE : "check that the port is free";
+        log_error(&host->log, "cannot listen for clients", "address=%s: %s",
+                  host_text(address, text), advice);
         return status;
     }
     return STATUS_OK;

@@ -12,6 +12,7 @@
 #include "common/remoting/diagnosis/bounds.h"
 
 struct group_host;
+struct mishap_event;
 
 /* Connections of applications, by their protocol. Nodes, tools and probes are not among them. */
 struct client_counts {
@@ -48,6 +49,8 @@ struct group_clients {
 
 /* Listen on the client port. Errors: as listener_open(), logged. */
 WARN_UNUSED enum status group_clients_open(struct group_host *host);
+/* Records a conn_mishap() for the diagnosis. */
+void group_clients_note_mishap(struct group_host *host, const struct mishap_event *event);
 /* Call on each tick. */
 void group_clients_tick(struct group_host *host);
 /* Ends the long polls that came through the floating addresses in `closing`, and resets the

@@ -2,6 +2,7 @@
 
 #include "common/base/config.h"
 #include "common/net/tls_config.h"
+#include "common/net/tls_expiry.h"
 
 #include <strings.h>
 
@@ -29,14 +30,14 @@ enum status group_tls_open(struct group_tls *tls, const struct settings *setting
     return status;
 }
 
-void group_tls_tick(struct group_tls *tls, uint64_t loop_ms)
+void group_tls_tick(struct group_tls *tls, uint64_t loop_ms, uint64_t https_expiry_ms)
 {
     enum { PERIOD_MS = 5000 };
     if (loop_ms >= tls->expiry_due_ms) {
         uint64_t server_ms = tls_expiry_ms(tls->accepted, loop_ms);
         uint64_t client_ms = tls_expiry_ms(tls->made, loop_ms);
-        bool client_first = client_ms != 0 && (server_ms == 0 || client_ms < server_ms);
-        tls->expiry_ms = client_first ? client_ms : server_ms;
+        tls->expiry_ms =
+            tls_expiry_earlier(tls_expiry_earlier(server_ms, client_ms), https_expiry_ms);
         tls->expiry_due_ms = loop_ms + PERIOD_MS;
     }
 }

@@ -12,7 +12,7 @@ struct group_tls {
     bool disabled;
     struct tls *made; /* For connections that the node makes; NULL if they are not encrypted. */
     struct node_tls node;
-    /* The earlier certificate expiry (tls_expiry_ms()) of `accepted` and `made`; 0 if there is
+    /* The first certificate expiry (tls_expiry_ms()) of `accepted`, `made` and HTTPS; 0 if there is
      * none. */
     uint64_t expiry_ms;
     uint64_t expiry_due_ms; /* Loop time at which expiry_ms is next updated. */
@@ -24,7 +24,7 @@ WARN_UNUSED enum status group_tls_open(struct group_tls *tls, const struct setti
                                        const struct log *log);
 void group_tls_close(struct group_tls *tls);
 /* Keeps expiry_ms current. */
-void group_tls_tick(struct group_tls *tls, uint64_t loop_ms);
+void group_tls_tick(struct group_tls *tls, uint64_t loop_ms, uint64_t https_expiry_ms);
 /* The TLS context for connections to the leader, or NULL for none. It assumes that the leader has
  * TLS disabled if this node has. */
 struct tls *group_tls_to_leader(const struct group_tls *tls);

@@ -87,8 +87,8 @@ export const APPLICATION_FINDINGS = {
     "{count} 个请求因超出[用户 {user} ][主题 {topic} ][消费者组 {group} ]的配额 {limits} 被拒绝[；客户端：{clients}]",
     "降低应用的速率，或用[ `raftmq quota set --user {user} LIMIT=VALUE`][ `raftmq quota set --topic {topic} LIMIT=VALUE`][ `raftmq quota set --group {group} LIMIT=VALUE`] 提高配额。"],
   "credentials-rejected": [
-    "{count} 个请求被拒绝[；有的未携带凭据{unsigned}][；有的使用了未知用户{unknownUser}][；用户 {user} 的密钥错误，或该用户已停用][；客户端：{clients}]",
-    "为应用配置某个用户的 AccessKey 和 SecretKey。"],
+    "{count} 个请求被拒绝[；有的未携带凭据{unsigned}][；有的未使用 TLS 连接，而 tls.server.mode 要求 TLS{plain}][；有的没有有效的客户端证书{uncertified}][；有的使用了未知用户{unknownUser}][；用户 {user} 的密钥错误，或该用户已停用][；客户端：{clients}]",
+    "[在应用中启用 TLS，例如 Java 的 -Dtls.enable=true。{plain}][为它配置由 tls.server.trustCertPath 中的 CA 签发且未过期的证书。{uncertified}]如果启用了访问控制，请为应用配置某个用户的 AccessKey 和 SecretKey。"],
   "access-denied": [
     "[{users} 的 ]{count} 个请求因缺少对[主题 {topic} ][消费者组 {group} ]的 {rights} 权限被拒绝[；客户端：{clients}]",
     "更正名称，或运行[ `raftmq acl grant USER ACTIONS Topic:{topic}`][ `raftmq acl grant USER ACTIONS Group:{group}`]。它会替换之前的授权，因此 ACTIONS 须包含 {rights} 以及该用户在此已有的权限。"],

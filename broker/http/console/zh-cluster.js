@@ -9,7 +9,7 @@ export const CLUSTER_FINDINGS = {
     "节点 {node}（{host}）在 {spanMs} 内重启了 {count} 次[，其中 {crashes} 次是崩溃或被强制终止][，每次都是正常停止或启动失败{orderly}]",
     "如果不是有意为之，请查看其日志和 `journalctl -k`，并检查其存活探针。此项会在最后一次重启后的 {spanMs} 内消失。"],
   "started-empty": [
-    "节点 {node}（{host}）在 {agoMs} 前启动时没有 {groups} 的数据，已从其他节点同步",
+    "节点 {node}（{host}）在 {agoMs} 前启动时没有 {groups} 的数据，只能依靠其他节点",
     "如果没有更换过磁盘，请确认 storePathRootDir 位于已挂载的持久卷上。此项会在一天后消失，或在重启并找到数据后消失。"],
   "disk-growing": [
     "节点 {nodes} 的磁盘已用 {percent}%，按当前速率约 {leftMs} 后达到 {limitPercent}%，届时消息会被提前删除或被拒绝。增长来自 {topics}",
@@ -22,10 +22,10 @@ export const CLUSTER_FINDINGS = {
     "在该主机上安装与节点同版本的 raftmq-nameserver，然后重启它。"],
   "node-down": [
     "节点 {node}（{host}）已停止[，始于 {sinceTime}][，其 NameServer 也已停止{nameserver}][；缺少它，{awaited} 无法启动][；{stopped} 没有 Leader][；再有一个节点故障，{fragile} 就会停止][；其 Broker 组还能承受的故障数：{tolerated}][；它也可能只是网络不通（{error}）]",
-    "[如果它仍在运行，则是进程卡住，或其链路过慢或丢失大包（MTU）。{doubtful}]启动或重启该节点，或检查其地址和防火墙。如果它再次停止，其日志中最后一条 ERROR 会说明原因。[如果它已永久丢失，请先添加替代节点，再运行 `raftmq node decommission {node}`。{formed}][仅当多数节点已永久丢失时，才先对 {stopped}（以及同样没有 Leader 的 raftmq.metadata）逐一运行 `raftmq broker-group unsafe-recover BROKER`。]"],
+    "[如果它仍在运行，则是进程卡住，或其链路过慢或丢失大包（MTU）。{doubtful}]启动或重启该节点，或检查其地址和防火墙。如果节点再次退出，其日志中最后几条 ERROR 会说明原因（`journalctl -u raftmq-broker`）。[如果它已永久丢失，请先添加替代节点，再运行 `raftmq node decommission {node}`。{formed}][仅当多数节点已永久丢失时，才先对 {stopped}（以及同样没有 Leader 的 raftmq.metadata）逐一运行 `raftmq broker-group unsafe-recover BROKER`。]"],
   "node-absent": [
     "节点 {node}（{host}）[尚未加入{invited}][没有向集群记录汇报{joined}]",
-    "启动它，或用 `raftmq node decommission {node}` 将其移除。"],
+    "启动它，或用 `raftmq node decommission {node}` 将其移除。如果节点再次退出，其日志中最后几条 ERROR 会说明原因（`journalctl -u raftmq-broker`）。"],
   "node-obstructed": [
     "节点 {node} 报告：{error}",
     "排除原因后，节点会自动重试。"],
@@ -33,19 +33,19 @@ export const CLUSTER_FINDINGS = {
     "无法检查节点 {node}：{error}",
     "如果节点不支持该请求，请升级；如果请求超时，请检查其磁盘和网络。"],
   "node-drained": [
-    "节点 {node}（{host}）已排空，不担任 {groups} 的 Leader",
+    "节点 {node}（{host}）已排空，会避免担任 {groups} 的 Leader",
     "维护结束后，运行 `raftmq node drain {node} --undo`。"],
   "node-id-wrong": [
     "{host} 上的进程应为节点 {node}，但它的 nodeId [是 {actual}][不同{unknown}]",
     "在该主机上设置 nodeId={node}，或更正 `nodes`，然后重启。"],
   "node-id-taken": [
-    "{host} 上的进程是节点 {node} 的克隆，而该节点正在别处运行",
+    "{host} 上的进程使用了节点 {node} 的 ID，而该节点正在别处运行",
     "停止这个克隆，或为它配置单独的 `nodes` 和 namesrvAddr。"],
   "link-down": [
     "运行中的节点之间没有 Raft 连接[，均涉及节点 {suspect}]：{links}[；连接被拒绝或没有路由{refused}][；名称无法解析{unresolved}][；连接超时{timeout}][；连接已建立，但未及时收到响应{stalled}][；原因未知{unknown}]",
     "[在节点之间的防火墙上开放端口 {ports}。{refused}][使各节点的名称在每个节点上都能解析。{unresolved}][检查节点之间的网络是否过慢或丢失大包（MTU）。{stalled}][检查节点之间的网络是否过慢、丢失大包（MTU），或有防火墙丢弃端口 {ports} 的流量。{unknown}]如果无效，请检查 `nodes` 和 raftListenAddress。"],
   "key-mismatch": [
-    "[节点 {suspect} 的集群密钥与其他节点不同][各节点的集群密钥不同{general}]；以下连接握手失败：{links}",
+    "以下连接握手失败，可能是因为[节点 {suspect} 的集群密钥与其他节点不同][各节点的集群密钥不同{general}]：{links}",
     "将同一个密钥文件复制到所有节点，比较 clusterKeyPath 和 clusterKeyMode，并重启修改过配置的节点。"],
   "members-disagree": [
     "节点之间相互拒绝，因为[节点 {suspect} 的]配置项 `{setting}` 不一致：{links}",
@@ -57,11 +57,11 @@ export const CLUSTER_FINDINGS = {
     "各节点的 {setting} 不同：{values}",
     "在所有节点的配置中使用相同的值，并重启修改过的节点。否则行为会随 Leader 的切换而改变。"],
   "certificate-expiring": [
-    "{hosts} 的 TLS 证书将于 {expiryTime} 过期，还剩 {leftMs}",
-    "更换证书及其私钥，无需重启。"],
+    "{hosts} 的某个 TLS 证书或 CA 将于 {expiryTime} 过期，还剩 {leftMs}",
+    "更换证书及其私钥，或更换 CA。可用 `openssl x509 -enddate -noout -in FILE` 确定是哪一个：检查 tls.* 配置项和 httpTlsCertPath [以及 --tls-trust {here}]指定的文件。无需重启。"],
   "certificate-expired": [
-    "{hosts} 的 TLS 证书已于 {expiryTime} 过期，校验证书的对端无法连接",
-    "更换证书及其私钥，无需重启。"],
+    "{hosts} 的某个 TLS 证书或 CA [按本机时钟{here}]已[于 {expiryTime} ]过期，校验证书的对端无法连接",
+    "更换证书及其私钥，或更换 CA。可用 `openssl x509 -enddate -noout -in FILE` 确定是哪一个：检查 tls.* 配置项和 httpTlsCertPath [以及 --tls-trust {here}]指定的文件。无需重启。"],
   "clock-skew": [
     "节点 {node} 的时钟比[ Broker 组的时间{inGroup}][本机{here}][快 {aheadMs}][慢 {behindMs}]",
     "在所有节点[和本机{here}]上运行 NTP：延时、租约和保留期都以多数节点的时钟为准。"],
@@ -88,7 +88,7 @@ export const CLUSTER_FINDINGS = {
     "如果它追不上，请检查其磁盘和网络。"],
   "waiting-for-node": [
     "节点 {waiter} 丢失了 {groups} 日志的末尾，在收到节点 {node} 的消息之前不参与投票",
-    "启动节点 {node}。如果它已永久丢失，请对 {groups} 运行 `raftmq broker-group accept-loss BROKER`。"],
+    "启动节点 {node}。如果节点再次退出，其日志中最后几条 ERROR 会说明原因（`journalctl -u raftmq-broker`）。如果它已永久丢失，请对 {groups} 运行 `raftmq broker-group accept-loss BROKER`。"],
   "data-corrupt": [
     "节点 {node} 在 {groups} 中发现了损坏的数据",
     "保持其他节点运行以便它自我修复，并检查其磁盘。"],
@@ -111,7 +111,7 @@ export const CLUSTER_FINDINGS = {
     "节点 {node} 作为 {group} 的 Leader 多次失效，需再保持健康 {leftMs} 才能重新担任 Leader",
     "检查其主机和网络。修复后，可用 `raftmq leader transfer {group} -m {node} --temporary` 结束等待。"],
   "frequent-elections": [
-    "{groups} 的 Leader 在 15 分钟内至少超时 {count} 次",
+    "{groups} 的 Leader 在 15 分钟内至少超时或断开 {count} 次",
     "缓解主机或网络的过载，或调大 electionTimeoutMs。此项会在最后一次超时后的 15 分钟内消失。"],
   "log-time-ahead": [
     "{groups}：日志时间比时钟快 {aheadMs}，正以半速前进",
@@ -126,11 +126,11 @@ export const CLUSTER_FINDINGS = {
     "生产者组 {producerGroup} 有至少 {count} 个[ {topics} 上的]事务未经证实就被当作重复而丢弃，例如在升级、更改 tracingProperties 或删除主题之后",
     "用 `raftmq txn list --state contradicted -g {producerGroup}` 核查。如果事务已提交而消费者从未收到，请运行 `raftmq txn resend --force BROKER:POSITION`。否则运行 `raftmq txn dismiss BROKER:POSITION`。"],
   "nameserver-down": [
-    "{address} 上的 NameServer 没有响应：{error}",
-    "[通过 DNS 或 /etc/hosts 使这些名称能在本机解析。{unresolved}][如果它仍在运行，请检查其链路是否过慢或丢包。{unanswered}]启动该 NameServer，或更正其地址和防火墙。"],
+    "{address} 上的 NameServer [没有响应{silent}][无法从这里查询{runs}]：{error}",
+    "[请将服务端的证书及其信任的 CA 与 --tls-trust、--tls-cert 和 --tls-key 核对。{tls}][如果它强制使用 TLS，请加上 --tls。{dropped}][通过 DNS 或 /etc/hosts 使这些名称能在本机解析。{unresolved}][如果它仍在运行，请检查其链路是否过慢或丢包。{unanswered}][启动该 NameServer，或更正其地址和防火墙。如果它再次退出，其日志中最后几条 ERROR 会说明原因{silent}][检查该地址，并查看其日志{runs}]（`journalctl -u raftmq-nameserver`）。"],
   "nothing-registered": [
     "{addresses} 上没有任何 Broker 注册",
-    "启动各节点。如果它们已在运行，请将其 namesrvAddr 和集群密钥与 NameServer 比较，并直接询问其中一个节点：`raftmq doctor --node HOST`。"],
+    "启动各节点。如果它们已在运行，请将其 namesrvAddr 和集群密钥与 NameServer 比较，并直接询问其中一个节点：`raftmq doctor --node HOST`。如果节点再次退出，其日志中最后几条 ERROR 会说明原因（`journalctl -u raftmq-broker`）。"],
   "no-route": [
     "{address} 上的 NameServer 没有列出 {groups} 的 Leader",
     "检查两者之间的网络、节点的 namesrvAddr 和集群密钥，或重启日志中出现 `deposed leader` 的 NameServer。"],
@@ -139,15 +139,15 @@ export const CLUSTER_FINDINGS = {
     "重命名该 Broker 组，或停止另一个 Broker 并重启节点，或设置 takeOverRouteFrom。"],
   "address-unreachable": [
     "节点 {node} 正在运行，但从这里无法通过 {addresses} 访问 {groups}[：{errors}]",
-    "[端口已开放，但连接随即被关闭，原因见节点日志。如果连接过多，请停止泄漏连接的应用（在该节点运行 `ss -tn`），或提高日志中指出的上限。{dropped}][通过 DNS 或 /etc/hosts 使这些名称能在本机解析。{unresolved}][原因未知：请检查路径上是否有防火墙、慢速链路或大包丢失（MTU），以及节点是否卡住。{unanswered}][开放这些端口。{unconnected}]或者公布客户端可以访问的地址（nodes、externalAddress）。"],
+    "[端口已开放，但连接随即被关闭，原因见节点日志。如果连接过多，请停止泄漏连接的应用（在该节点运行 `ss -tn`），或提高日志中指出的上限。{dropped}][请将服务端的证书及其信任的 CA 与 --tls-trust、--tls-cert 和 --tls-key 核对。{tls}][通过 DNS 或 /etc/hosts 使这些名称能在本机解析。{unresolved}][原因未知：请检查路径上是否有防火墙、慢速链路或大包丢失（MTU），以及节点是否卡住。{unanswered}][开放这些端口。{unconnected}]或者公布客户端可以访问的地址（nodes、externalAddress）。"],
   "route-unreachable": [
     "客户端会被引导到 {addresses} 访问 {groups}，但那里没有该组的副本响应[本机：{errors}]",
-    "[端口已开放，但连接随即被关闭，原因见节点日志。如果连接过多，请停止泄漏连接的应用（在该节点运行 `ss -tn`），或提高日志中指出的上限。{dropped}][通过 DNS 或 /etc/hosts 使这些名称能在本机解析。{unresolved}][原因未知：请检查路径上是否有防火墙、慢速链路或大包丢失（MTU），以及节点是否卡住。{unanswered}][向本机开放这些端口。{unconnected}]检查该地址上的节点或负载均衡器（nodes、stableAddress、externalAddress）。"],
+    "[端口已开放，但连接随即被关闭，原因见节点日志。如果连接过多，请停止泄漏连接的应用（在该节点运行 `ss -tn`），或提高日志中指出的上限。{dropped}][请将服务端的证书及其信任的 CA 与 --tls-trust、--tls-cert 和 --tls-key 核对。{tls}][通过 DNS 或 /etc/hosts 使这些名称能在本机解析。{unresolved}][原因未知：请检查路径上是否有防火墙、慢速链路或大包丢失（MTU），以及节点是否卡住。{unanswered}][向本机开放这些端口。{unconnected}]检查该地址上的节点或负载均衡器（nodes、stableAddress、externalAddress）。如果节点再次退出，其日志中最后几条 ERROR 会说明原因（`journalctl -u raftmq-broker`）。"],
   "other-address-unreachable": [
     "客户端通过配置项 {setting} 得到地址 {addresses}，但从这里无法在该地址获得服务[：{errors}]",
     "如果这类客户端运行在本机，请开放这些端口，或更正该配置项。"],
   "floating-unheld": [
-    "{groups} 的主机都没有持有浮动地址 {address}",
+    "{groups} 中有响应的主机都没有持有浮动地址 {address}",
     "在每台主机上运行 keepalived，并用 `journalctl -u keepalived` 查看其日志。如果没有主机运行全部 Broker 组，请在 floatingAddresses 中为每个组指定各自的地址。"],
   "floating-contested": [
     "多台主机同时持有浮动地址 {address}：{hosts}",
@@ -165,7 +165,7 @@ export const CLUSTER_FINDINGS = {
     "keepalived [没有检查 {absent} 上的节点][在 {outdated} 上的配置缺少节点或浮动地址]",
     "在这些主机上运行 `sudo raftmq-broker -c /etc/raftmq/broker.conf --write-keepalived` 和 `sudo systemctl reload-or-restart keepalived`。"],
   "not-raftmq": [
-    "{addresses} 上的服务器被列为 {groups}，但它不是 raftmq Broker",
+    "{addresses} 上的服务器被列为 {groups}，但它不是 raftmq Broker，或拒绝了状态请求",
     "如果正在从 Apache RocketMQ 迁移，可以忽略。否则，请为两个集群使用不同的 NameServer。"],
   "status-denied": [
     "访问被[ {addresses} ]拒绝",
@@ -195,7 +195,7 @@ export const CLUSTER_FINDINGS = {
     "节点 {node} 的磁盘无法工作[：同步一直没有完成{hangs}][：对存储的读取没有返回{stalls}][：测试写入失败：{error}]",
     "检查 storePathRootDir 的权限和配额。如果 `journalctl -k` 显示磁盘故障，请更换磁盘。"],
   "retention-blocked": [
-    "{groups}：保留期清理受阻，磁盘将持续增长",
+    "{groups}：保留期清理受阻，无法释放磁盘空间",
     "增加磁盘空间[，或运行 `raftmq config set fileReservedTimeMs={freeingAge}ms -b {groups}`，这会删除所有早于 {freeingMs} 的消息；空间释放后再运行 `raftmq config unset fileReservedTimeMs -b {groups}`]。[当前生效的默认值：{byDefault}。][当前生效的节点配置：{byNode}。][当前生效的集群级设置（优先于配置文件）：{byCluster}。][当前生效的 Broker 组设置（优先于配置文件）：{byGroup}。]"],
   "sends-forbidden": [
     "{groups}：brokerPermission 或 routePermission 禁止发送，生产者在那里找不到队列",
@@ -210,10 +210,10 @@ export const CLUSTER_FINDINGS = {
     "主题 {topic} 在 {brokers} 上有 {count} 个写队列，但读队列更少，消费者收不到全部消息",
     "请对每个 Broker 组运行 `raftmq topic create {topic} --queues {count} -b BROKER`。"],
   "retention-paused": [
-    "{groups}：保留期清理已暂停，磁盘将持续增长",
+    "{groups}：保留期清理已暂停，旧消息不会过期",
     "用 `raftmq config set retentionPaused=false` 恢复。[当前生效的默认值：{byDefault}。][当前生效的节点配置：{byNode}。][当前生效的集群级设置（优先于配置文件）：{byCluster}。][当前生效的 Broker 组设置（优先于配置文件）：{byGroup}。]"],
   "deleted-early": [
-    "{groups}：因磁盘已满，{count} 条消息被提前删除[，最近一次在 {lastTime}]",
+    "{groups}：为释放磁盘空间，累计 {count} 条消息被提前删除[，最近一次在 {lastTime}]",
     "增加磁盘空间，或减少保留的消息。此项会在最后一次提前删除的一天后消失。要缩短保留期，请运行 `raftmq config set {retentionKey}=TIME`。[当前生效的默认值：{byDefault}。][当前生效的节点配置：{byNode}。][当前生效的集群级设置（优先于配置文件）：{byCluster}。][当前生效的 Broker 组设置（优先于配置文件）：{byGroup}。]`raftmq topic usage` 显示占用较大的主题；单独设置了保留期的主题需要用 `raftmq topic create TOPIC --retention TIME`。"],
   "archive-failing": [
     "{groups}：归档失败[，始于 {sinceTime}][：{error}]",
@@ -231,11 +231,11 @@ export const CLUSTER_FINDINGS = {
     "节点 {node}：没有集群记录：{error}",
     "排除原因，或在所有节点上设置 metadataPortOffset=0 以不使用集群记录。没有它，集群无法扩缩容，停机或新建的 Broker 组也得不到用户的变更。"],
   "record-no-leader": [
-    "raftmq.metadata：没有 Broker 能访问的 Leader；客户端仍可使用，但拓扑无法变更",
-    "启动它的节点（raftmq broker-group list）。如果它们已在运行，请检查其日志、元数据端口和证书。如果多数已永久丢失，请运行 `raftmq broker-group unsafe-recover raftmq.metadata`。"],
+    "raftmq.metadata：没有 Broker 能访问的 Leader；这本身不影响客户端，但拓扑无法变更",
+    "启动它的节点（raftmq broker-group list）。如果节点再次退出，其日志中最后几条 ERROR 会说明原因（`journalctl -u raftmq-broker`）。如果它们已在运行，请检查其日志、元数据端口和证书。如果多数已永久丢失，请运行 `raftmq broker-group unsafe-recover raftmq.metadata`。"],
   "record-voter-lost": [
-    "raftmq.metadata：它在节点 {node} 上的投票成员[已停止{down}][与 Leader 断开，或落后太多{cut}]",
-    "启动该节点，或开放节点之间的元数据端口。如果它已永久丢失，请将其下线。"],
+    "raftmq.metadata：它在节点 {node} 上的投票成员[已停止或无法访问{down}][与 Leader 断开，或落后太多{cut}]",
+    "启动该节点，或开放节点之间的元数据端口。如果它已永久丢失，请将其下线。如果节点再次退出，其日志中最后几条 ERROR 会说明原因（`journalctl -u raftmq-broker`）。"],
   "record-drift": [
     "{groups}：[落后于集群记录{behind}][没有向集群记录汇报，这需要特性级别 3 以及元数据组的端口{silent}]；待处理的变更：{count}",
     "如果持续如此，请查看该组 Leader 的日志。"],

@@ -176,7 +176,7 @@ def test_certificate_expiring_if_a_certificate_has_one_day_left(site):
         wait_findings(lambda: of_status(site.cli))
 
 
-@stage("certificate-expired", "the TLS certificate of 127.0.0.1 expired at")
+@stage("certificate-expired", "certificate or CA of 127.0.0.1 expired at")
 def test_certificate_expired_if_a_certificate_has_expired(site):
     with site.changed(1, **site.certificate(-1)):
         yield

@@ -113,7 +113,7 @@ def test_node_down_if_a_first_start_without_one_node(site):
 
 
 @pytest.mark.long
-@stage("node-down", "the last ERROR in its log says why")
+@stage("node-down", "the last ERROR lines in its log say why")
 def test_node_down_if_another_program_has_the_grpc_port(site):
     site.start()
     site.wait_well()

@@ -85,7 +85,7 @@ def test_over_replicated_if_a_fourth_replica_is_added():
 
 
 @pytest.mark.long
-@stage_on_own_site("frequent-elections", "broker-a timed out at least")
+@stage_on_own_site("frequent-elections", "broker-a timed out or disconnected at least")
 def test_frequent_elections_if_a_leader_freezes_again_and_again():
     with Cluster(groups=1, settings={"leaderBalanceDelayMs": 0, "metadataPortOffset": 0}) as site:
         for _ in range(8):

@@ -136,6 +136,12 @@ enum status tls_session_receive(struct tls_session *session, struct slice receiv
     return STATUS_OK;
 }
 
+const char *tls_session_rejection(const struct tls_session *session)
+{
+    (void)session;
+    return NULL;
+}
+
 bool tls_session_agreed(const struct tls_session *session)
 {
     return session->agreed;
