@@ -52,9 +52,9 @@ static uint32_t logged_level(struct group_host *host)
     return found ? operation.feature_level : 0;
 }
 
-/* The chart and `raftmq dev` give new and upgraded clusters the same configuration, and only a new
- * one may begin to spare unfinished work. A cluster founds its first broker group just once, and
- * the cluster record spreads the setting from there. */
+/* Only a new cluster may begin to spare unfinished work, and a leader whose file lacked the setting
+ * would delete that work. So the first broker group, which is founded just once, stores the
+ * setting, and the cluster record spreads it. */
 static void put_initial_settings(const struct group_host *host, uint32_t level, struct buf *entry)
 {
     const struct config *config = host->settings->config;
