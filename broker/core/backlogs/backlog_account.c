@@ -3,6 +3,7 @@
 
 #include "broker/machine/consumers/losses.h"
 #include "broker/machine/consumers/pops.h"
+#include "broker/machine/retention/log_sizes.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/segments/imports.h"
 #include "broker/machine/state/feature.h"
@@ -179,13 +180,20 @@ bool account_measure(struct broker *broker, struct backlog_account *account,
         }
         missed += (uint64_t)i64_max(0, queue->offset_first - topic_reader_offset(&reader, queue));
     }
+    uint64_t mean_size = account_topic(account, reader.topic)->mean_size;
+    uint64_t size = span * mean_size;
+    if (sum.position < account->limits.due && size > account->limits.budget / 2) {
+        // Large messages that are finished may have raised the mean.
+        size = u64_min(size, machine_topic_size_from(machine, reader.topic, sum.position));
+    }
+    backlog->idle = backlog->lite_position == UINT64_MAX && reader_is_idle(broker, &reader);
     if (store_missed(broker)) {
         return false;
     }
     // A backlog that has given way is smaller afterwards. Until its group moves on it keeps its
     // former size, or it would be copied and dropped over and over.
-    span += missed == 0 ? 0 : u64_min(missed, lost_since_giving_way(machine, owner));
-    backlog->size = span * account_topic(account, reader.topic)->mean_size;
+    missed = missed == 0 ? 0 : u64_min(missed, lost_since_giving_way(machine, owner));
+    backlog->size = size + (missed * mean_size);
     backlog->position = sum.position;
     backlog->oldest_ms = machine_index_status(machine) == STATUS_OK ? sum.oldest_ms : UINT64_MAX;
     return true;
@@ -235,7 +243,8 @@ static void forecast(const struct broker *broker, struct backlog_account *accoun
         return;
     }
     backlog->life = spare_life(&facts);
-    if (facts.age_ms >= backlog->life.ms / 2 && work_is_awaited(broker, &backlog->owner)) {
+    if (facts.age_ms >= backlog->life.ms / 2 && !backlog->idle &&
+        work_is_awaited(broker, &backlog->owner)) {
         buf_put(&account->at_risk, (const void *)&backlog, sizeof(void *));
     }
 }
@@ -265,7 +274,7 @@ static bool charge(struct backlog_account *account, const struct topic *topic, u
         packed +=
             (uint64_t)i64_max(0, i64_min(end, queue_local_first(&topic->queues[i])) - firsts[i]);
     }
-    if (!spare_admit(&account->reached, size, added * sums->mean_size)) {
+    if (!spare_admit(&account->reached, size, u64_min(size, added * sums->mean_size))) {
         return false;
     }
     for (uint32_t i = 0; i < sums->queue_count; i++) {

@@ -263,6 +263,7 @@ static void run(struct broker *broker, struct pass *pass)
 
 static void backlogs_turn(struct broker *broker)
 {
+    loss_lines_write(broker); // It needs the account from before the loss.
     run(broker, &broker->backlogs->lite);
     run(broker, &broker->backlogs->main);
 }
@@ -327,6 +328,6 @@ static void backlogs_open(struct broker *broker)
     pass_init(&broker->backlogs->lite, PASS_LITE_CURSORS);
 }
 
-const struct service backlogs_service = {backlogs_open,    backlogs_turn, NULL,
-                                         loss_lines_write, NULL,          backlogs_forget,
-                                         backlogs_forget,  NULL,          backlogs_forget};
+const struct service backlogs_service = {
+    backlogs_open,   backlogs_turn,   NULL, NULL,           NULL,
+    backlogs_forget, backlogs_forget, NULL, backlogs_forget};

@@ -28,6 +28,7 @@ struct backlog {
     uint64_t position;      /* Of the oldest message. */
     uint64_t lite_position; /* Of the oldest one in a lite queue; UINT64_MAX: none. */
     bool pulls;             /* The owner reads the topic's own queues. */
+    bool idle;              /* See idle_readers.c. */
     struct heap_node by_size;
     uint8_t key[];
 };

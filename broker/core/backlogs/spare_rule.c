@@ -11,8 +11,17 @@ uint64_t spare_budget(const struct spare_disk *disk, uint32_t percent)
         return UINT64_MAX;
     }
     uint64_t share = disk->total / 100 * percent / disk->groups;
-    return disk->pressed ? u64_min(share, u64_max(SPARE_BUDGET_MIN, disk->room / disk->groups))
-                         : share;
+    return disk->exhausted ? u64_min(share, SPARE_BUDGET_MIN) : share;
+}
+
+uint64_t spare_copy_max(const struct spare_disk *disk)
+{
+    enum { COPYING_GROUPS_MAX = 4, AVAILABLE_PER_COPY = 64 };
+    // A segment's copies pass through the log, and then enter the store.
+    uint64_t needed = UINT64_C(2) * SEGMENT_SIZE * u64_min(disk->groups, COPYING_GROUPS_MAX);
+    return disk->total == 0 || disk->available >= disk->reserve + needed
+               ? UINT64_MAX
+               : u64_min(SPARE_BUDGET_MIN, disk->available / AVAILABLE_PER_COPY);
 }
 
 bool spare_admit(struct spare_account *account, uint64_t size, uint64_t added)

@@ -10,15 +10,18 @@
 enum { SPARE_BUDGET_MIN = SEGMENT_SIZE / 8 };
 
 struct spare_disk {
-    uint64_t total;  /* 0: not measured. */
-    uint64_t room;   /* What is left until sends are rejected. */
-    uint64_t groups; /* The broker groups that share it; at least 1. */
-    bool pressed;    /* Retention deletes early for this disk's sake. */
+    uint64_t total; /* 0: not measured. */
+    uint64_t available;
+    uint64_t reserve; /* With less available, sends are rejected. */
+    uint64_t groups;  /* The broker groups that share it; at least 1. */
+    bool exhausted;   /* It rejects sends although early deletion has trimmed all that it can. */
 };
 
-/* Returns one broker group's space for spared work. On a pressed disk it shrinks with the room, so
- * large backlogs give way before a send is rejected. */
+/* Returns one broker group's space for spared work. */
 uint64_t spare_budget(const struct spare_disk *disk, uint32_t percent);
+/* Returns the most that may be copied of one topic out of one segment; UINT64_MAX: anything. Near
+ * the reserve, a trim must free much more than it writes. */
+uint64_t spare_copy_max(const struct spare_disk *disk);
 
 struct spare_account {
     uint64_t budget;

@@ -22,6 +22,8 @@ enum {
     SPARSE_FACTOR = 3,
     /* How long a disk that rejects sends waits for one pack of unfinished messages. */
     SPARING_WAIT_MS = 10000,
+    /* How long large copies wait for room, or for a leader that has some. */
+    CRAMPED_WAIT_MS = 5000,
 };
 
 static struct operation_cut wanted_cut(struct retention *retention);
@@ -277,9 +279,35 @@ static bool cannot_pack(const struct broker *broker, const struct storage_view *
     return broker->disk_full && !broker->keeps_space && storage->disk_available < needed;
 }
 
+static struct spare_disk disk_of(const struct retention *retention,
+                                 const struct storage_view *storage)
+{
+    const struct broker *broker = retention->broker;
+    // Transactions that straddle segments keep one more.
+    bool trimmed =
+        machine_cut_done(broker->machine).position / SEGMENT_SIZE + RETENTION_SEGMENTS_MIN + 1 >
+            machine_segment_newest(broker->machine) &&
+        storage->log_first >= machine_cut_done(broker->machine).log_first;
+    return (struct spare_disk){storage->disk_total, storage->disk_available,
+                               broker->settings->disk_reserve_size, higher(1, broker->hosted_count),
+                               retention->forced && broker->disk_full && trimmed &&
+                                   !history_archives(broker)};
+}
+
+/* For how long a condition has held, whose start *since_ms keeps. */
+static uint64_t lasted_ms(const struct broker *broker, uint64_t *since_ms, bool holds)
+{
+    uint64_t now = clock_monotonic_ms(broker->ports->clock);
+    if (!holds || *since_ms < broker->led_since_ms || *since_ms == 0) {
+        *since_ms = holds ? now : 0;
+    }
+    return holds ? now - *since_ms : 0;
+}
+
 /* Expired half messages are relocated if they are spared, or if the trim `keeps` other messages and
  * their time is not over. Returns whether a trim up to segment `end` has to wait for that. */
-static bool awaits_expired(struct retention *retention, uint64_t end, bool keeps)
+static bool awaits_expired(struct retention *retention, const struct storage_view *storage,
+                           uint64_t end, bool keeps)
 {
     const struct broker *broker = retention->broker;
     struct relocator *relocator = &retention->relocator;
@@ -292,7 +320,8 @@ static bool awaits_expired(struct retention *retention, uint64_t end, bool keeps
     // A log that is mostly spared half messages would be copied over and over, so it stays.
     uint64_t log_size = machine_segment_newest(broker->machine) * SEGMENT_SIZE -
                         machine_cut_done(broker->machine).log_first;
-    if (2 * backlogs_transactions_size(broker) > log_size) {
+    const struct spare_disk disk = disk_of(retention, storage);
+    if (backlogs_transactions_size(broker) > lower(log_size / 2, spare_copy_max(&disk))) {
         relocator->expired_end = 0;
     }
     return awaits;
@@ -305,9 +334,7 @@ static struct backlog_limits limits_of(const struct retention *retention,
     const struct live_settings *live = &broker->live;
     bool archives = history_archives(broker);
     uint64_t available = storage->disk_available;
-    const struct spare_disk disk = {
-        storage->disk_total, available - lower(available, broker->settings->disk_reserve_size),
-        higher(1, broker->hosted_count), retention->forced && !archives};
+    const struct spare_disk disk = disk_of(retention, storage);
     struct backlog_limits limits = {due * SEGMENT_SIZE, spare_budget(&disk, live_spare_ratio(live)),
                                     UINT64_MAX, UINT64_MAX, archives};
     uint64_t allowed = disk.total / 100 * live_disk_ratio_forced(live);
@@ -334,18 +361,31 @@ static uint64_t spared_until(struct retention *retention, const struct storage_v
     if (backlogs_spare_ms(broker, NULL) == 0) {
         return due;
     }
-    return lower(known, history_survey_spared(broker, known, rule)) / SEGMENT_SIZE;
+    const struct spare_disk disk = disk_of(retention, storage);
+    struct spare_demand demand = {known, rule, limits.archives ? UINT64_MAX : spare_copy_max(&disk),
+                                  false};
+    demand.drops = lasted_ms(broker, &retention->cramped_since_ms, demand.copy_max != UINT64_MAX) >=
+                       CRAMPED_WAIT_MS ||
+                   (retention->forced && broker->disk_full);
+    return lower(known, history_survey_spared(broker, &demand)) / SEGMENT_SIZE;
 }
 
-/* Whether a trim for a disk that cannot take large packs may leave unfinished work behind. The
- * budget is tiny by then, so its copies get a chance first. */
-static bool gives_up_sparing(struct retention *retention, bool held_up)
+/* Holds a trim up to segment `end` back at `spared`, unless that keeps a full disk waiting. */
+static uint64_t wait_for_sparing(struct retention *retention, uint64_t end, uint64_t spared)
 {
-    uint64_t now = clock_monotonic_ms(retention->broker->ports->clock);
-    if (!held_up || retention->sparing_since_ms == 0) {
-        retention->sparing_since_ms = held_up ? now : 0;
+    const struct broker *broker = retention->broker;
+    uint64_t first = machine_cut_done(broker->machine).position / SEGMENT_SIZE;
+    if (backlogs_spare_ms(broker, NULL) == 0) {
+        return end;
     }
-    return held_up && now - retention->sparing_since_ms >= SPARING_WAIT_MS;
+    // A half message that holds this trim back could expire before the CUT is applied.
+    end =
+        lower(end, machine_cut_reach(broker->machine, end * SEGMENT_SIZE).position / SEGMENT_SIZE);
+    bool full = history_archives(broker) ? retention->forced && history_archive_is_down(broker)
+                                         : broker->disk_full;
+    bool gives_up =
+        lasted_ms(broker, &retention->sparing_since_ms, full && spared < end) >= SPARING_WAIT_MS;
+    return lower(end, gives_up ? higher(spared, first + FORCED_MAX) : spared);
 }
 
 static enum loss_rule rule_of(uint64_t end, uint64_t by_age, uint64_t by_size)
@@ -430,14 +470,13 @@ static struct operation_cut wanted_cut(struct retention *retention)
         return (struct operation_cut){0};
     }
     bool keeps = history_archives(broker) || sparse > first;
-    bool awaits = awaits_expired(retention, plan.end, keeps);
-    spared = awaits && backlogs_spare_ms(broker, NULL) != 0 ? 0 : spared;
-    uint64_t limit = awaits ? 0 : lower(safe, spared);
+    bool awaits = awaits_expired(retention, &storage, plan.end, keeps);
+    uint64_t limit = awaits && keeps ? 0 : safe;
     // Beyond this, messages are lost, so a trim goes further only if that frees a segment.
     uint64_t harmless = lower(age.end, limit);
-    uint64_t urgent = !copies && cannot_pack(broker, &storage) ? space.end : 0;
-    limit = higher(limit,
-                   gives_up_sparing(retention, spared < urgent) ? urgent : lower(urgent, spared));
+    if (!copies && cannot_pack(broker, &storage)) {
+        limit = higher(limit, space.end);
+    }
     // Copies take space from a full disk, so they are made only for segments that can then go.
     uint64_t ready = higher(safe, limit);
     plan.holds_end = higher(age.holds_end, higher(size.holds_end, lower(space.holds_end, ready)));
@@ -445,10 +484,7 @@ static struct operation_cut wanted_cut(struct retention *retention)
     uint64_t available = storage.disk_total == 0 ? UINT64_MAX : storage.disk_available;
     bool fits = relocator_plan(broker, &retention->relocator, plan, available);
     uint64_t at = higher(harmless, cut_planner_useful_end(machine, lower(plan.end, limit)));
-    if (backlogs_spare_ms(broker, NULL) != 0) {
-        // A half message that holds this trim back could expire before the CUT is applied.
-        at = lower(at, machine_cut_reach(machine, at * SEGMENT_SIZE).position / SEGMENT_SIZE);
-    }
+    at = wait_for_sparing(retention, at, awaits ? 0 : spared);
     if (forced != 0 || !retention->forced) {
         note_blocked(retention, forced != 0 && kept < last && (space.end == 0 || !fits));
     }

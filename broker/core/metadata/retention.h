@@ -43,6 +43,7 @@ struct retention {
     uint64_t freeing_age_ms; /* While blocked: the retention by age that frees it; 0: none does. */
     /* Since when sparing alone has held up the trim of a full disk; 0: it does not. Monotonic. */
     uint64_t sparing_since_ms;
+    uint64_t cramped_since_ms; /* The same since the disk has had no room for large copies. */
     struct relocator relocator;
 };
 

@@ -38,9 +38,16 @@ struct history_demand {
  * still lacks a pack: UINT64_MAX if none does, and 0 after a failed read. Call it within
  * store_attempt(). */
 uint64_t history_survey(struct broker *broker, const struct history_demand *demand);
-/* The same for the unfinished messages that retention spares, before a trim up to `due` by this
- * rule. Call it after history_survey(). */
-uint64_t history_survey_spared(struct broker *broker, uint64_t due, enum loss_rule rule);
+
+struct spare_demand {
+    uint64_t due;        /* Retention wants to trim the log up to this position, */
+    enum loss_rule rule; /* by this rule. */
+    uint64_t copy_max;   /* As spare_copy_max(). */
+    bool drops;          /* The trim takes what exceeds that, instead of waiting for room. */
+};
+
+/* As history_survey(), and after it, for the unfinished messages that retention spares. */
+uint64_t history_survey_spared(struct broker *broker, const struct spare_demand *demand);
 /* Whether this leader's uploads have done nothing but fail for a while: those of its current pack,
  * or those of the backup if no pack can be tried. The last failure must be recent.
  * Call it only with an archive, and after history_survey(). */

@@ -30,11 +30,32 @@ uint64_t spare_first_unpacked(const struct broker *broker, const struct queue *q
     return ordinary ? UINT64_MAX : entry.position;
 }
 
-uint64_t history_survey_spared(struct broker *broker, uint64_t due, enum loss_rule rule)
+bool spare_copy_fits(const struct broker *broker, const struct topic *topic, uint64_t until)
 {
+    uint64_t count = 0;
+    if (broker->history->spare_copy_max == UINT64_MAX) {
+        return true;
+    }
+    for (uint32_t i = 0; i < topic->queue_count; i++) {
+        int64_t first;
+        int64_t end;
+        if (spare_first_unpacked(broker, &topic->queues[i], &first) < until) {
+            enum status status = machine_queue_find_position(broker->machine, &topic->queues[i],
+                                                             until, &end, &(struct index_entry){0});
+            count +=
+                status == STATUS_OK || status == STATUS_NOT_FOUND ? (uint64_t)(end - first) : 0;
+        }
+    }
+    return count * topic_mean_size(topic) <= broker->history->spare_copy_max;
+}
+
+uint64_t history_survey_spared(struct broker *broker, const struct spare_demand *demand)
+{
+    uint64_t due = demand->due;
     struct history_service *service = broker->history;
     uint64_t safe = UINT64_MAX;
     uint64_t from = UINT64_MAX;
+    service->spare_copy_max = demand->copy_max;
     if (due <= machine_cut_done(broker->machine).position) {
         return UINT64_MAX;
     }
@@ -54,17 +75,23 @@ uint64_t history_survey_spared(struct broker *broker, uint64_t due, enum loss_ru
         while (kept < due && is_older(broker, kept, cutoff_ms)) {
             kept += SEGMENT_SIZE;
         }
+        if (kept == first && first < due) {
+            uint64_t until = (first / SEGMENT_SIZE + 1) * SEGMENT_SIZE;
+            bool fits = spare_copy_fits(broker, topic, until);
+            from = fits ? u64_min(from, first) : from;
+            kept = !fits && demand->drops ? until : first;
+        }
         safe = u64_min(safe, kept);
-        from = kept == first ? u64_min(from, first) : from;
     }
     if (machine_index_status(broker->machine) != STATUS_OK) {
         return 0;
     }
-    // SPARE deletes what precedes its runs, so earlier segments must have their ordinary packs.
+    // SPARE deletes what precedes its runs, so earlier segments must be dealt with first.
     uint64_t segment = from / SEGMENT_SIZE;
-    if (from < due && service->order.until == 0 && segment <= service->unpacked / SEGMENT_SIZE) {
+    if (from < due && service->order.until == 0 &&
+        segment <= u64_min(safe, service->unpacked) / SEGMENT_SIZE) {
         service->order = (struct pack_order){.class_ms = PACK_CLASS_SPARED,
-                                             .rule = rule,
+                                             .rule = demand->rule,
                                              .from = from,
                                              .until = (segment + 1) * SEGMENT_SIZE};
     }

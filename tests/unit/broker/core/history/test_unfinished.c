@@ -51,7 +51,8 @@ static void send_kilobytes(const char *topic, unsigned count)
 
 static void set_budget(uint64_t size)
 {
-    scene.leader->storage.disk_total = scene.leader->storage.disk_available = 10 * size;
+    scene.leader->storage.disk_total = scene.leader->storage.disk_available = 10 * GIB;
+    scene.leader->broker.hosted_count = (uint32_t)(GIB / size);
 }
 
 static uint64_t lost(enum work_kind kind, const char *group, const char *topic, enum loss_rule rule)
@@ -364,15 +365,68 @@ static void purged_bytes_do_not_enlarge_a_backlog(void **state)
     assert_int_equal(loss_records(), 0);
 }
 
-static void the_budget_shrinks_before_sends_are_rejected(void **state)
+static void send_megabytes(const char *topic, unsigned count)
+{
+    static const char body[1000000];
+    for (unsigned i = 0; i < count; i++) {
+        send_message(scene.client, 1, topic, "", slice_of(body, sizeof body));
+        scene_response(0);
+    }
+}
+
+static void fill_the_disk(void)
+{
+    scene.leader->storage.disk_total = 10 * GIB;
+    scene.leader->storage.disk_available = GIB / 5;
+    scene.leader->broker.disk_full = true;
+}
+
+static void the_reserve_takes_only_small_copies(void **state)
 {
     (void)state;
-    assert_int_equal(spare_budget(&(struct spare_disk){300 * GIB, 0, 3, false}, 10), 10 * GIB);
-    assert_int_equal(spare_budget(&(struct spare_disk){300 * GIB, 45 * GIB, 3, true}, 10),
-                     10 * GIB);
-    assert_int_equal(spare_budget(&(struct spare_disk){300 * GIB, 3 * GIB, 3, true}, 10), GIB);
-    assert_int_equal(spare_budget(&(struct spare_disk){300 * GIB, 0, 3, true}, 10),
-                     SPARE_BUDGET_MIN);
+    scene.leader->settings.log_size_max = 0;
+    scene_topic("Big", "");
+    commit("Away", "Big", "0");
+    commit("G", "T", "0");
+    send_megabytes("Big", 5);
+    send_three();
+    scene_grow(3);
+    fill_the_disk();
+    scene.leader->storage.others_have_space = true; // So nothing is deleted early.
+    age(73 * HOUR_MS);
+    assert_int_equal(lost(WORK_MESSAGES, "Away", "Big", LOSS_BY_AGE), 5);
+    assert_string_equal(scene_read_all(), "one two three");
+}
+
+static void a_full_disk_takes_spared_messages_last(void **state)
+{
+    (void)state;
+    commit("G", "T", "0");
+    send_megabytes("T", 10);
+    scene_grow(3);
+    scene.leader->settings.log_size_max = 0;
+    scene_grow(6);
+    fill_the_disk();
+    for (int i = 0; i < 3; i++) { // Four segments go, then two, and then the messages.
+        assert_int_equal(loss_records(), 0);
+        scene.leader->storage.log_first = machine_cut_done(scene.leader->machine).log_first;
+        scene_advance(5000);
+    }
+    assert_int_equal(lost(WORK_MESSAGES, "G", "T", LOSS_BY_SPARE_SPACE), 10);
+}
+
+static void large_finished_messages_do_not_enlarge_a_backlog(void **state)
+{
+    (void)state;
+    set_budget(10000);
+    scene.leader->settings.log_size_max = 0;
+    send_megabytes("T", 1);
+    commit("G", "T", "1");
+    scene_grow(1);
+    send_three();
+    scene_grow(3);
+    age(73 * HOUR_MS);
+    assert_string_equal(scene_read_all(), "one two three");
 }
 
 static void a_topics_own_retention_stands(void **state)
@@ -425,6 +479,41 @@ static void a_loss_is_announced_and_stays_until_it_is_dismissed(void **state)
     assert_int_equal(machine_lost_total(scene.leader->machine, WORK_MESSAGES), 2);
 }
 
+static void run_filtering_puller(bool fetches)
+{
+    scene.leader->settings.finding_delay_ms = 1000;
+    commit("G", "T", "0");
+    scene_send("T", "TAGS\001other\002", "one");
+    struct harness_pipe *puller = harness_connect(scene.leader, 5001);
+    harness_send(puller, 34, 1, 0,
+                 slice_text("{\"clientID\":\"c\",\"consumerDataSet\":[{\"groupName\":\"G\","
+                            "\"consumeType\":\"CONSUME_ACTIVELY\",\"messageModel\":\"CLUSTERING\","
+                            "\"subscriptionDataSet\":[{\"topic\":\"T\",\"subString\":\"mine\","
+                            "\"subVersion\":1}]}]}"),
+                 NULL);
+    scene_settle();
+    if (fetches) {
+        send_pull(puller, 2, "0", "4", "mine");
+    }
+    scene_grow(1);
+    assert_int_equal(at_risk() == NULL, fetches);
+    scene_grow(2);
+    assert_int_equal(loss_records(), !fetches);
+    harness_disconnect(puller);
+}
+
+static void what_a_running_pull_consumer_filters_out_raises_no_alarm(void **state)
+{
+    (void)state;
+    run_filtering_puller(true);
+}
+
+static void what_it_has_not_fetched_does(void **state)
+{
+    (void)state;
+    run_filtering_puller(false);
+}
+
 static void the_record_is_bounded_and_equal_on_all_replicas(void **state)
 {
     (void)state;
@@ -467,9 +556,13 @@ int main(void)
         ON(the_largest_is_warned_and_gives_way_once),
         ON(a_new_burst_displaces_nothing),
         ON(purged_bytes_do_not_enlarge_a_backlog),
-        ON(the_budget_shrinks_before_sends_are_rejected),
+        ON(the_reserve_takes_only_small_copies),
+        ON(a_full_disk_takes_spared_messages_last),
+        ON(large_finished_messages_do_not_enlarge_a_backlog),
         ON(a_topics_own_retention_stands),
         OFF(a_loss_is_announced_and_stays_until_it_is_dismissed),
+        OFF(what_a_running_pull_consumer_filters_out_raises_no_alarm),
+        OFF(what_it_has_not_fetched_does),
         OFF(the_record_is_bounded_and_equal_on_all_replicas),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
