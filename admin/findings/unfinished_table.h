@@ -36,7 +36,8 @@
       "the archive reaches. {restoresPart}][If they are still needed, have their producers send"   \
       " them again. {needsResend}][They were rolled back, so look in the database of "             \
       "{producerGroup} for committed ones, and send those again. ][If the group's consumers are"   \
-      " still away, start them. {ofMessages}][To have retention spare unfinished work, run "       \
+      " still away, start them, or delete the group if nobody needs it. {ofMessages}]"             \
+      "[To have retention spare unfinished work, run "                                             \
       "`raftmq config set unfinishedReservedTimeMs=30d`. {sparingOff}]This finding stays until "   \
       "you run [`raftmq loss dismiss -g {group} -T {topic}`][`raftmq loss dismiss -g "             \
       "{producerGroup} -T {topic}`][`raftmq loss dismiss -g {producerGroup}` for all of that "     \

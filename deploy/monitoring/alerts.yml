@@ -223,6 +223,8 @@ groups:
 
       - alert: RaftmqUnfinishedLost
         expr: sum by (cluster, kind) (raftmq_unfinished_lost_undismissed) > 0
+        # A group that has left a topic counts only while it is offline, as during a restart.
+        for: 5m
         labels: {severity: critical, finding: unfinished-lost}
         annotations:
           summary: "Retention in {{ $labels.cluster }} has deleted unfinished work ({{ $labels.kind }}). Run raftmq loss list."

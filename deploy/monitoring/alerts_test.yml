@@ -518,9 +518,9 @@ tests:
       - series: 'raftmq_unfinished_lost_undismissed{cluster="c",node_id="broker-a",member="1",kind="messages"}'
         values: 0x9 1x9 0x9
     alert_rule_test:
-      - {alertname: RaftmqUnfinishedLost, eval_time: 9m, exp_alerts: []}
+      - {alertname: RaftmqUnfinishedLost, eval_time: 14m, exp_alerts: []}
       - alertname: RaftmqUnfinishedLost
-        eval_time: 10m
+        eval_time: 15m
         exp_alerts:
           - exp_labels: {severity: critical, finding: unfinished-lost, cluster: "c", kind: "messages"}
             exp_annotations:
