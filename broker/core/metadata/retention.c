@@ -350,16 +350,16 @@ static struct backlog_limits limits_of(const struct retention *retention,
     return limits;
 }
 
-/* Has the unfinished messages packed that a trim up to segment `due` would delete. Returns the
- * segment up to which none is left. */
-static uint64_t spared_until(struct retention *retention, const struct storage_view *storage,
-                             uint64_t due, enum loss_rule rule)
+/* Has the unfinished messages packed that a trim up to segment `due` would delete. */
+static struct spare_limit spared_until(struct retention *retention,
+                                       const struct storage_view *storage, uint64_t due,
+                                       enum loss_rule rule)
 {
     struct broker *broker = retention->broker;
     const struct backlog_limits limits = limits_of(retention, storage, due);
     uint64_t known = lower(backlogs_renew(broker, &limits), limits.due);
     if (backlogs_spare_ms(broker, NULL) == 0) {
-        return due;
+        return (struct spare_limit){limits.due, false};
     }
     const struct spare_disk disk = disk_of(retention, storage);
     struct spare_demand demand = {known, rule, limits.archives ? UINT64_MAX : spare_copy_max(&disk),
@@ -367,7 +367,7 @@ static uint64_t spared_until(struct retention *retention, const struct storage_v
     demand.drops = lasted_ms(broker, &retention->cramped_since_ms, demand.copy_max != UINT64_MAX) >=
                        CRAMPED_WAIT_MS ||
                    (retention->forced && broker->disk_full);
-    return lower(known, history_survey_spared(broker, &demand)) / SEGMENT_SIZE;
+    return history_survey_spared(broker, &demand);
 }
 
 /* Holds a trim up to segment `end` back at `spared`, unless that keeps a full disk waiting. */
@@ -464,7 +464,7 @@ static struct operation_cut wanted_cut(struct retention *retention)
     struct cut_plan space = cut_planner_plan(machine, CUT_BY_SPACE, kept + forced, last);
     struct cut_plan plan = {.end = higher(age.end, higher(size.end, space.end))};
     uint64_t safe = safe_until(retention, plan.end, sparse);
-    uint64_t spared =
+    const struct spare_limit spared =
         spared_until(retention, &storage, plan.end, rule_of(plan.end, age.end, size.end));
     if (machine_index_status(machine) != STATUS_OK) {
         return (struct operation_cut){0};
@@ -484,7 +484,10 @@ static struct operation_cut wanted_cut(struct retention *retention)
     uint64_t available = storage.disk_total == 0 ? UINT64_MAX : storage.disk_available;
     bool fits = relocator_plan(broker, &retention->relocator, plan, available);
     uint64_t at = higher(harmless, cut_planner_useful_end(machine, lower(plan.end, limit)));
-    at = wait_for_sparing(retention, at, awaits ? 0 : spared);
+    uint64_t held = wait_for_sparing(retention, at, awaits ? 0 : spared.position / SEGMENT_SIZE);
+    at = held == at || spared.awaits_trim
+             ? held
+             : higher(lower(harmless, held), cut_planner_useful_end(machine, held));
     if (forced != 0 || !retention->forced) {
         note_blocked(retention, forced != 0 && kept < last && (space.end == 0 || !fits));
     }

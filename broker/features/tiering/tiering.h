@@ -46,8 +46,14 @@ struct spare_demand {
     bool drops;          /* The trim takes what exceeds that, instead of waiting for room. */
 };
 
+struct spare_limit {
+    uint64_t position; /* A trim up to here loses nothing that is spared. */
+    /* Messages just below it get no pack, and later ones can get theirs only after that trim. */
+    bool awaits_trim;
+};
+
 /* As history_survey(), and after it, for the unfinished messages that retention spares. */
-uint64_t history_survey_spared(struct broker *broker, const struct spare_demand *demand);
+struct spare_limit history_survey_spared(struct broker *broker, const struct spare_demand *demand);
 /* Whether this leader's uploads have done nothing but fail for a while: those of its current pack,
  * or those of the backup if no pack can be tried. The last failure must be recent.
  * Call it only with an archive, and after history_survey(). */

@@ -2,10 +2,12 @@
  * justified at the moment it is proposed. */
 #include "tests/sim/cluster/sim_policy.h"
 
+#include "broker/core/backlogs/backlogs.h"
 #include "broker/features/backup/state/backup_state.h"
 #include "broker/features/tiering/requests/history_parts.h"
 #include "broker/host/group_internal.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/min_max.h"
 #include "common/remoting/attributes/reserve_time.h"
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_nodes.h"
@@ -192,11 +194,12 @@ static bool has_archive(void)
            machine_feature_level(deciding->machine) >= FEATURE_LEVEL_3;
 }
 
-/* Would the segment take a message of this queue that no pack has? */
-static bool loses(const struct queue *queue, uint64_t number)
+/* Would the segment take a message of this queue, from offset `first` on, that no pack has? */
+static bool loses(const struct queue *queue, int64_t first, uint64_t number)
 {
     const struct ledger_queue *model = model_of(deciding, queue->topic, queue->id);
-    for (int64_t at = queue_packed_end(queue); model != NULL && at < queue->offset_next; at++) {
+    for (int64_t at = i64_max(first, queue_packed_end(queue));
+         model != NULL && at < queue->offset_next; at++) {
         if (model->items[at].position / SEGMENT_SIZE >= number) {
             return model->items[at].position / SEGMENT_SIZE == number;
         }
@@ -226,10 +229,26 @@ static bool is_due(uint64_t number)
         const struct topic *topic = CONTAINER_OF(node, struct topic, node);
         discards |= topic_horizon(topic) > number * SEGMENT_SIZE;
         for (uint32_t i = 0; due && i < topic->queue_count; i++) {
-            due = !loses(&topic->queues[i], number) || may_lose(topic, number);
+            due = !loses(&topic->queues[i], 0, number) || may_lose(topic, number);
         }
     }
     return due && (has_archive() || discards || is_old(number) || is_beyond_size(number));
+}
+
+/* Whether the segment has messages of a spared backlog that get no pack. History continues only
+ * after their gap, so the trim must pause there for the pack of that backlog's next messages. */
+static bool leaves_gap_in_backlog(uint64_t number)
+{
+    MAP_FOREACH(node, machine_topics(deciding->machine))
+    {
+        const struct topic *topic = CONTAINER_OF(node, struct topic, node);
+        for (uint32_t i = 0; i < topic->queue_count; i++) {
+            if (loses(&topic->queues[i], backlogs_floor(deciding, &topic->queues[i]), number)) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 /* A cut that deletes for the sake of space must free some, and could not do with less. */
@@ -244,7 +263,8 @@ static void check_frees(const struct operation_cut *cut)
         (is_due(last) && (has_archive() || deciding->settings->log_size_max == 0))) {
         return;
     }
-    if (machine_cut_reach(machine, plan.position - SEGMENT_SIZE).log_first == plan.log_first) {
+    if (machine_cut_reach(machine, plan.position - SEGMENT_SIZE).log_first == plan.log_first &&
+        !leaves_gap_in_backlog(last)) {
         sim_violation(PROMISE, "deleting segment %" PRIu64 " of %s frees nothing",
                       plan.position / SEGMENT_SIZE - 1, deciding->group->name.text);
     }

@@ -49,15 +49,16 @@ bool spare_copy_fits(const struct broker *broker, const struct topic *topic, uin
     return count * topic_mean_size(topic) <= broker->history->spare_copy_max;
 }
 
-uint64_t history_survey_spared(struct broker *broker, const struct spare_demand *demand)
+struct spare_limit history_survey_spared(struct broker *broker, const struct spare_demand *demand)
 {
     uint64_t due = demand->due;
     struct history_service *service = broker->history;
     uint64_t safe = UINT64_MAX;
     uint64_t from = UINT64_MAX;
+    uint64_t skipped = UINT64_MAX;
     service->spare_copy_max = demand->copy_max;
     if (due <= machine_cut_done(broker->machine).position) {
-        return UINT64_MAX;
+        return (struct spare_limit){due, false};
     }
     MAP_FOREACH(node, machine_topics(broker->machine))
     {
@@ -82,9 +83,10 @@ uint64_t history_survey_spared(struct broker *broker, const struct spare_demand 
             kept = !fits && demand->drops ? until : first;
         }
         safe = u64_min(safe, kept);
+        skipped = kept > first ? u64_min(skipped, kept) : skipped;
     }
     if (machine_index_status(broker->machine) != STATUS_OK) {
-        return 0;
+        return (struct spare_limit){0, false};
     }
     // SPARE deletes what precedes its runs, so earlier segments must be dealt with first.
     uint64_t segment = from / SEGMENT_SIZE;
@@ -95,5 +97,5 @@ uint64_t history_survey_spared(struct broker *broker, const struct spare_demand 
                                              .from = from,
                                              .until = (segment + 1) * SEGMENT_SIZE};
     }
-    return safe;
+    return (struct spare_limit){u64_min(safe, due), skipped < due && skipped == safe};
 }
