@@ -186,7 +186,6 @@ bool account_measure(struct broker *broker, struct backlog_account *account,
         // Large messages that are finished may have raised the mean.
         size = u64_min(size, machine_topic_size_from(machine, reader.topic, sum.position));
     }
-    backlog->idle = backlog->lite_position == UINT64_MAX && reader_is_idle(broker, &reader);
     if (store_missed(broker)) {
         return false;
     }
@@ -243,8 +242,7 @@ static void forecast(const struct broker *broker, struct backlog_account *accoun
         return;
     }
     backlog->life = spare_life(&facts);
-    if (facts.age_ms >= backlog->life.ms / 2 && !backlog->idle &&
-        work_is_awaited(broker, &backlog->owner)) {
+    if (facts.age_ms >= backlog->life.ms / 2 && work_is_awaited(broker, &backlog->owner)) {
         buf_put(&account->at_risk, (const void *)&backlog, sizeof(void *));
     }
 }
@@ -255,7 +253,9 @@ static void judge_transactions(const struct broker *broker, struct backlog_accou
     const struct topic *topic = machine_topic_find(broker->machine, backlog->owner.topic);
     const struct spare_facts facts = facts_of(broker, account, backlog, topic);
     if (facts.spare_ms != 0) {
-        backlog->refused = !spare_admit(&account->reached, backlog->size, backlog->size);
+        backlog->refused =
+            account->transactions_size + backlog->size > account->limits.relocation_max ||
+            !spare_admit(&account->reached, backlog->size, backlog->size);
         account->transactions_size += backlog->refused ? 0 : backlog->size;
     }
     forecast(broker, account, backlog, facts, backlog->size);

@@ -50,9 +50,6 @@ bool account_measure(struct broker *broker, struct backlog_account *account,
                      struct backlog *backlog);
 bool account_judge(struct broker *broker, struct backlog_account *account, struct backlog *backlog);
 
-/* See idle_readers.c. Call it within store_attempt(). */
-bool reader_is_idle(struct broker *broker, const struct topic_reader *reader);
-
 /* The age up to which an expired transaction of the topic is spared. Accepts NULL. */
 uint64_t transactions_spare_ms(const struct broker *broker, const struct topic *topic);
 

@@ -263,7 +263,7 @@ static void run(struct broker *broker, struct pass *pass)
 
 static void backlogs_turn(struct broker *broker)
 {
-    loss_lines_write(broker); // It needs the account from before the loss.
+    loss_lines_write(broker);
     run(broker, &broker->backlogs->lite);
     run(broker, &broker->backlogs->main);
 }

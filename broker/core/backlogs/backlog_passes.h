@@ -43,9 +43,6 @@ struct backlogs {
     uint64_t logged_total;
 };
 
-struct loss;
-/* Proposes to dismiss a new loss of messages that a running pull consumer had passed. */
-bool loss_dismiss_if_idle(struct broker *broker, const struct loss *loss);
 /* Writes a log line for each loss that has grown since the last call. */
 void loss_lines_write(struct broker *broker);
 

@@ -28,7 +28,6 @@ struct backlog {
     uint64_t position;      /* Of the oldest message. */
     uint64_t lite_position; /* Of the oldest one in a lite queue; UINT64_MAX: none. */
     bool pulls;             /* The owner reads the topic's own queues. */
-    bool idle;              /* See idle_readers.c. */
     struct heap_node by_size;
     uint8_t key[];
 };
@@ -60,7 +59,8 @@ struct backlog_limits {
     /* The bytes of log at which the rules for size and for full disks delete; UINT64_MAX: never. */
     uint64_t size_max;
     uint64_t disk_max;
-    bool archives; /* Then only age deletes messages. */
+    bool archives;           /* Then only age deletes messages. */
+    uint64_t relocation_max; /* The bytes of transactions whose copies the disk has room for. */
 };
 
 /* Call at each look of retention. Begins a pass if one is due, and returns the position up to which

@@ -21,8 +21,7 @@ void loss_lines_write(struct broker *broker)
     MAP_FOREACH(node, machine_losses(broker->machine))
     {
         const struct loss *loss = CONTAINER_OF(node, struct loss, node);
-        if (loss->index > backlogs->logged_index && !loss_dismiss_if_idle(broker, loss) &&
-            count++ < LINES_MAX) {
+        if (loss->index > backlogs->logged_index && count++ < LINES_MAX) {
             log_warn(
                 broker->log, "retention deleted unfinished work",
                 "kind=%s group=%.*s topic=%.*s total=%" PRIu64 " rule=%s; see `raftmq loss list`",

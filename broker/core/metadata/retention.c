@@ -24,6 +24,8 @@ enum {
     SPARING_WAIT_MS = 10000,
     /* How long large copies wait for room, or for a leader that has some. */
     CRAMPED_WAIT_MS = 5000,
+    /* What is spared outlasts a shorter lack of space, which another group's trim may end. */
+    EXHAUSTED_WAIT_MS = 60000,
 };
 
 static struct operation_cut wanted_cut(struct retention *retention);
@@ -279,19 +281,31 @@ static bool cannot_pack(const struct broker *broker, const struct storage_view *
     return broker->disk_full && !broker->keeps_space && storage->disk_available < needed;
 }
 
+/* Whether only the deletion of spared work can let sends resume, and would. */
+static bool is_exhausted(const struct retention *retention, const struct storage_view *storage)
+{
+    const struct broker *broker = retention->broker;
+    const struct machine_cut done = machine_cut_done(broker->machine);
+    // Transactions that straddle segments keep one more.
+    bool trimmed = done.position / SEGMENT_SIZE + RETENTION_SEGMENTS_MIN >=
+                       machine_segment_newest(broker->machine) &&
+                   storage->log_first >= done.log_first;
+    bool lasts =
+        retention->cramped_since_ms != 0 && retention->cramped_since_ms >= broker->led_since_ms &&
+        clock_monotonic_ms(broker->ports->clock) >= retention->cramped_since_ms + EXHAUSTED_WAIT_MS;
+    uint64_t freed =
+        machine_history_totals(broker->machine).store_bytes * higher(1, broker->hosted_count);
+    return retention->forced && broker->disk_full && trimmed && lasts &&
+           storage->disk_available + freed > broker->settings->disk_reserve_size;
+}
+
 static struct spare_disk disk_of(const struct retention *retention,
                                  const struct storage_view *storage)
 {
     const struct broker *broker = retention->broker;
-    // Transactions that straddle segments keep one more.
-    bool trimmed =
-        machine_cut_done(broker->machine).position / SEGMENT_SIZE + RETENTION_SEGMENTS_MIN + 1 >
-            machine_segment_newest(broker->machine) &&
-        storage->log_first >= machine_cut_done(broker->machine).log_first;
     return (struct spare_disk){storage->disk_total, storage->disk_available,
                                broker->settings->disk_reserve_size, higher(1, broker->hosted_count),
-                               retention->forced && broker->disk_full && trimmed &&
-                                   !history_archives(broker)};
+                               is_exhausted(retention, storage)};
 }
 
 /* For how long a condition has held, whose start *since_ms keeps. */
@@ -306,8 +320,7 @@ static uint64_t lasted_ms(const struct broker *broker, uint64_t *since_ms, bool 
 
 /* Expired half messages are relocated if they are spared, or if the trim `keeps` other messages and
  * their time is not over. Returns whether a trim up to segment `end` has to wait for that. */
-static bool awaits_expired(struct retention *retention, const struct storage_view *storage,
-                           uint64_t end, bool keeps)
+static bool awaits_expired(struct retention *retention, uint64_t end, bool keeps)
 {
     const struct broker *broker = retention->broker;
     struct relocator *relocator = &retention->relocator;
@@ -320,8 +333,7 @@ static bool awaits_expired(struct retention *retention, const struct storage_vie
     // A log that is mostly spared half messages would be copied over and over, so it stays.
     uint64_t log_size = machine_segment_newest(broker->machine) * SEGMENT_SIZE -
                         machine_cut_done(broker->machine).log_first;
-    const struct spare_disk disk = disk_of(retention, storage);
-    if (backlogs_transactions_size(broker) > lower(log_size / 2, spare_copy_max(&disk))) {
+    if (backlogs_transactions_size(broker) > log_size / 2) {
         relocator->expired_end = 0;
     }
     return awaits;
@@ -335,8 +347,10 @@ static struct backlog_limits limits_of(const struct retention *retention,
     bool archives = history_archives(broker);
     uint64_t available = storage->disk_available;
     const struct spare_disk disk = disk_of(retention, storage);
-    struct backlog_limits limits = {due * SEGMENT_SIZE, spare_budget(&disk, live_spare_ratio(live)),
-                                    UINT64_MAX, UINT64_MAX, archives};
+    struct backlog_limits limits = {
+        due * SEGMENT_SIZE, spare_budget(&disk, live_spare_ratio(live)),
+        UINT64_MAX,         UINT64_MAX,
+        archives,           spare_copy_max(&disk) == UINT64_MAX ? UINT64_MAX : available / 4};
     uint64_t allowed = disk.total / 100 * live_disk_ratio_forced(live);
     uint64_t least = (uint64_t)RETENTION_SEGMENTS_MIN * SEGMENT_SIZE;
     if (!archives && live_log_size_max(live) != 0 && !live_retention_paused(live)) {
@@ -470,7 +484,7 @@ static struct operation_cut wanted_cut(struct retention *retention)
         return (struct operation_cut){0};
     }
     bool keeps = history_archives(broker) || sparse > first;
-    bool awaits = awaits_expired(retention, &storage, plan.end, keeps);
+    bool awaits = awaits_expired(retention, plan.end, keeps);
     uint64_t limit = awaits && keeps ? 0 : safe;
     // Beyond this, messages are lost, so a trim goes further only if that frees a segment.
     uint64_t harmless = lower(age.end, limit);

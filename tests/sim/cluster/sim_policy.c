@@ -170,7 +170,7 @@ static void check_expiry(const struct broker *broker, const struct operation_his
         const struct ledger_queue *queue = model_of(broker, topic, id);
         int64_t first = queue == NULL ? INT64_MAX : topic->queues[id].offset_first;
         int64_t last = (int64_t)le64_get(data.data + at + 4) - 1;
-        while (last >= first && was_trimmed(broker, &queue->items[last])) {
+        while (queue != NULL && last >= first && was_trimmed(broker, &queue->items[last])) {
             last--;
         }
         if (last >= first &&

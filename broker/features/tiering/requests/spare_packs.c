@@ -30,23 +30,38 @@ uint64_t spare_first_unpacked(const struct broker *broker, const struct queue *q
     return ordinary ? UINT64_MAX : entry.position;
 }
 
+/* Estimates from the first ones the bytes of the queue's messages that a pack up to `until` takes.
+ */
+static uint64_t copy_size(const struct broker *broker, const struct queue *queue, uint64_t until)
+{
+    enum { SAMPLES_MAX = 64 };
+    struct index_entry entries[SAMPLES_MAX];
+    int64_t first;
+    int64_t end;
+    uint32_t count = 0;
+    uint64_t size = 0;
+    if (spare_first_unpacked(broker, queue, &first) >= until) {
+        return 0;
+    }
+    enum status status = machine_queue_find_position(broker->machine, queue, until, &end, entries);
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+        status = machine_queue_read(broker->machine, queue, first,
+                                    (uint32_t)i64_min(SAMPLES_MAX, end - first), entries, &count);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        size += entries[i].size;
+    }
+    return status != STATUS_OK || count == 0 ? 0 : size / count * (uint64_t)(end - first);
+}
+
 bool spare_copy_fits(const struct broker *broker, const struct topic *topic, uint64_t until)
 {
-    uint64_t count = 0;
-    if (broker->history->spare_copy_max == UINT64_MAX) {
-        return true;
+    uint64_t max = broker->history->spare_copy_max;
+    uint64_t size = 0;
+    for (uint32_t i = 0; max != UINT64_MAX && i < topic->queue_count; i++) {
+        size += copy_size(broker, &topic->queues[i], until);
     }
-    for (uint32_t i = 0; i < topic->queue_count; i++) {
-        int64_t first;
-        int64_t end;
-        if (spare_first_unpacked(broker, &topic->queues[i], &first) < until) {
-            enum status status = machine_queue_find_position(broker->machine, &topic->queues[i],
-                                                             until, &end, &(struct index_entry){0});
-            count +=
-                status == STATUS_OK || status == STATUS_NOT_FOUND ? (uint64_t)(end - first) : 0;
-        }
-    }
-    return count * topic_mean_size(topic) <= broker->history->spare_copy_max;
+    return size <= max;
 }
 
 struct spare_limit history_survey_spared(struct broker *broker, const struct spare_demand *demand)

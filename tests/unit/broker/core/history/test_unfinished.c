@@ -407,11 +407,13 @@ static void a_full_disk_takes_spared_messages_last(void **state)
     scene.leader->settings.log_size_max = 0;
     scene_grow(6);
     fill_the_disk();
-    for (int i = 0; i < 3; i++) { // Four segments go, then two, and then the messages.
-        assert_int_equal(loss_records(), 0);
+    for (int i = 0; i < 3; i++) {
         scene.leader->storage.log_first = machine_cut_done(scene.leader->machine).log_first;
-        scene_advance(5000);
+        scene_advance(30000);
     }
+    assert_int_equal(loss_records(), 0); // Their deletion would not let sends resume.
+    scene.leader->storage.disk_available = scene.leader->settings.disk_reserve_size - 1;
+    scene_advance(5000);
     assert_int_equal(lost(WORK_MESSAGES, "G", "T", LOSS_BY_SPARE_SPACE), 10);
 }
 
@@ -479,11 +481,13 @@ static void a_loss_is_announced_and_stays_until_it_is_dismissed(void **state)
     assert_int_equal(machine_lost_total(scene.leader->machine, WORK_MESSAGES), 2);
 }
 
-static void run_filtering_puller(bool fetches)
+/* Its client prefetches, so only a commit shows that the application works. */
+static void a_hung_pull_consumer_is_warned_and_its_loss_stays(void **state)
 {
+    (void)state;
     scene.leader->settings.finding_delay_ms = 1000;
     commit("G", "T", "0");
-    scene_send("T", "TAGS\001other\002", "one");
+    scene_send("T", "TAGS\001mine\002", "one");
     struct harness_pipe *puller = harness_connect(scene.leader, 5001);
     harness_send(puller, 34, 1, 0,
                  slice_text("{\"clientID\":\"c\",\"consumerDataSet\":[{\"groupName\":\"G\","
@@ -492,26 +496,12 @@ static void run_filtering_puller(bool fetches)
                             "\"subVersion\":1}]}]}"),
                  NULL);
     scene_settle();
-    if (fetches) {
-        send_pull(puller, 2, "0", "4", "mine");
-    }
+    send_pull(puller, 2, "0", "4", "mine");
     scene_grow(1);
-    assert_int_equal(at_risk() == NULL, fetches);
+    assert_non_null(at_risk());
     scene_grow(2);
-    assert_int_equal(loss_records(), !fetches);
+    assert_int_equal(loss_records(), 1);
     harness_disconnect(puller);
-}
-
-static void what_a_running_pull_consumer_filters_out_raises_no_alarm(void **state)
-{
-    (void)state;
-    run_filtering_puller(true);
-}
-
-static void what_it_has_not_fetched_does(void **state)
-{
-    (void)state;
-    run_filtering_puller(false);
 }
 
 static void the_record_is_bounded_and_equal_on_all_replicas(void **state)
@@ -561,8 +551,7 @@ int main(void)
         ON(large_finished_messages_do_not_enlarge_a_backlog),
         ON(a_topics_own_retention_stands),
         OFF(a_loss_is_announced_and_stays_until_it_is_dismissed),
-        OFF(what_a_running_pull_consumer_filters_out_raises_no_alarm),
-        OFF(what_it_has_not_fetched_does),
+        OFF(a_hung_pull_consumer_is_warned_and_its_loss_stays),
         OFF(the_record_is_bounded_and_equal_on_all_replicas),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
