@@ -45,8 +45,8 @@ enum status agent_metrics_start(struct agent_metrics *metrics, const struct agen
     metrics->stats = &agent->stats;
     metrics->started_ms = clock_wall_ms(clock_system());
     metrics->config = config_new(keys, sizeof keys / sizeof keys[0], agent->options.log);
-    const struct http_options options = {metrics->config, agent->options.log, listen, handle,
-                                         metrics};
+    const struct http_options options = {
+        metrics->config, agent->options.log, listen, handle, metrics, NULL};
     enum status status = config_set(metrics->config, port);
     if (status != STATUS_OK) {
         return status;
