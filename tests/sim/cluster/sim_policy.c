@@ -173,7 +173,7 @@ static void check_expiry(const struct broker *broker, const struct operation_his
         while (queue != NULL && last >= first && was_trimmed(broker, &queue->items[last])) {
             last--;
         }
-        if (last >= first &&
+        if (queue != NULL && last >= first &&
             !has_aged(broker, queue->items[last].logged_ms, kept_ms_of(broker, topic))) {
             sim_violation(PROMISE, "the message at %" PRIu64 " of %s is discarded before its time",
                           queue->items[last].position, broker->group->name.text);
