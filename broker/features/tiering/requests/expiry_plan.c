@@ -118,7 +118,9 @@ static bool pass_run(const struct planner *planner, struct front *front, const s
     bool released =
         held != NULL && held->pack.class_ms == PACK_CLASS_SPARED && planner->release != NO_LOSS;
     struct eviction eviction = {NO_LOSS, run->first_ms, run->last_ms};
-    int64_t end = pack_run_end(run);
+    // A merged run may reach into the log, where messages stay until their own trim.
+    int64_t end =
+        i64_min(pack_run_end(run), released ? queue_local_first(front->queue) : INT64_MAX);
     if (run->pack_id == 0) {
         advance(planner, front, end, eviction); // The CUT that left this gap has recorded it.
     } else if (run->logged_ms <= planner->any.cutoff_ms) {
