@@ -180,6 +180,7 @@ void ledger_apply_ack(struct ledger_group *group, const struct operation_ack *ac
             struct told *told = told_find(group, ack->group, ack->topic, delivery);
             ASSERT(told != NULL);
             told->acknowledged = true;
+            ledger_work_acknowledged(group, ack, delivery);
             popped_drop(group, popped);
             ledger_counts()->acks++;
         }

@@ -25,6 +25,8 @@ struct work {
     struct work_owner owner;
     uint64_t reads_from; /* The position from which it reads the topic's queues; 0: it does not. */
     struct tally lost;
+    /* Of the lost ones, those that a consumer held and then finished. They need no record. */
+    uint64_t finished_late;
     uint8_t key[WORK_KEY_MAX];
 };
 
@@ -122,6 +124,17 @@ void ledger_work_lose(struct ledger_group *group, const struct work_owner *owner
     }
 }
 
+void ledger_work_acknowledged(struct ledger_group *group, const struct operation_ack *ack,
+                              const struct delivery *delivery)
+{
+    const struct ledger_queue *queue = ledger_queue_find(group, ack->topic, delivery->queue_id);
+    if (queue != NULL && (size_t)delivery->offset < queue->count &&
+        queue->items[delivery->offset].lost) {
+        work_of(group, &(struct work_owner){WORK_MESSAGES, ack->group, ack->topic})
+            ->finished_late++;
+    }
+}
+
 void ledger_work_delete(struct ledger_group *group, struct ledger_queue *queue, size_t offset)
 {
     struct ledger_item *item = &queue->items[offset];
@@ -189,7 +202,9 @@ void ledger_work_compare(const struct ledger_group *group, const char *who,
         const struct work *work = CONTAINER_OF(node, struct work, node);
         bool unnamed = false;
         const struct tally recorded = recorded_of(machine, &work->owner, &unnamed);
-        const struct tally lost = work->lost;
+        struct tally lost = work->lost;
+        lost.count -=
+            u64_min(work->finished_late, lost.count - u64_min(lost.count, recorded.count));
         bool covers = recorded.count == lost.count && recorded.first_ms <= lost.first_ms &&
                       recorded.last_ms >= lost.last_ms;
         if (!covers && !(unnamed && recorded.count < lost.count)) {

@@ -20,6 +20,9 @@ bool ledger_work_awaits(const struct ledger_group *group, const struct ledger_qu
 /* Call these before the deletion, with group->deletion set. */
 void ledger_work_delete(struct ledger_group *group, struct ledger_queue *queue, size_t offset);
 void ledger_work_drop(struct ledger_group *group, const struct ledger_half *half);
+/* A consumer has acknowledged a message that it popped. */
+void ledger_work_acknowledged(struct ledger_group *group, const struct operation_ack *ack,
+                              const struct delivery *delivery);
 /* One message, which was stored at that log time, must be recorded as lost. */
 void ledger_work_lose(struct ledger_group *group, const struct work_owner *owner,
                       uint64_t logged_ms);
