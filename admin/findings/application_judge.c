@@ -173,10 +173,6 @@ static void gather(struct judge *judge, const json_t *report)
             json_object_set_new(evidence, "brokers",
                                 json_pack("[O]", json_object_get(report, "broker")));
         }
-        if (kind == OBSERVED_MESSAGES_MISSED) {
-            const json_t *topic = json_array_get(json_object_get(observation, "topics"), 0);
-            evidence_name_backlog(evidence, json_string_value(topic));
-        }
         subject_of(observation, subject);
         bool unproven = json_is_true(json_object_get(observation, "unproven"));
         json_t *subjects = unproven ? judge->unproven : judge->subjects[kind];

@@ -41,7 +41,7 @@ enum severity {
 
 /* X(symptom, cause, key): a symptom is folded into a cause if their evidence shares a value of the
  * member `key`, which may be a list in either. If `key` is NULL, the symptom is always folded. */
-#define FOLD_TABLE(X) CLUSTER_FOLDS(X) STORAGE_FOLDS(X) APPLICATION_FOLDS(X) UNFINISHED_FOLDS(X)
+#define FOLD_TABLE(X) CLUSTER_FOLDS(X) STORAGE_FOLDS(X) APPLICATION_FOLDS(X)
 
 enum finding_code {
 #define FINDING_NAME(name, ...) FINDING_##name,

@@ -94,14 +94,6 @@ json_t *evidence_of_risk(const json_t *observations)
     return evidence;
 }
 
-void evidence_name_backlog(json_t *evidence, const char *topic)
-{
-    if (topic != NULL) {
-        json_object_set_new(evidence, "backlogs",
-                            json_pack("[s++]", json_member_word(evidence, "group"), "/", topic));
-    }
-}
-
 json_t *evidence_of_loss(const json_t *observations)
 {
     json_t *evidence = evidence_of_owner(observations);
@@ -126,8 +118,5 @@ json_t *evidence_of_loss(const json_t *observations)
     flag(evidence, "needsResend", !restorable && json_object_get(evidence, "group") != NULL);
     flag(evidence, "topicDeleted",
          !is_set(evidence, "ofOthers") && json_object_get(evidence, "topic") == NULL);
-    if (is_set(evidence, "ofMessages")) {
-        evidence_name_backlog(evidence, json_member_word(evidence, "topic"));
-    }
     return evidence;
 }

@@ -9,7 +9,4 @@
 json_t *evidence_of_risk(const json_t *observations);
 json_t *evidence_of_loss(const json_t *observations);
 
-/* Adds the member `backlogs`, by which messages-missed is folded into the record of that loss. */
-void evidence_name_backlog(json_t *evidence, const char *topic);
-
 #endif

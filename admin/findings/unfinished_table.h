@@ -45,6 +45,4 @@
       " first{ofOthers}].")
 // clang-format on
 
-#define UNFINISHED_FOLDS(X) X(MESSAGES_MISSED, UNFINISHED_LOST, "backlogs")
-
 #endif

@@ -150,7 +150,7 @@ static void the_words_about_unfinished_work_fit_its_facts(void **state)
              "a",
              LOST("'restorePoint':6,'firstDeletedTime':7,'lastStoredTime':8,'lastDeletedTime':9")),
          "repeat", "producers"},
-        {TWO(LOST("'sparing':true"), MISSED("T")), "dismiss -g G -T T`", "restore"},
+        {LEADER("a", LOST("'sparing':true")), "dismiss -g G -T T`", "restore"},
         {LEADER("a", SEEN("unfinished-lost", "'group':'','topic':'','work':'messages'")),
          "dismiss --all`", " -g "},
         {LEADER("a", SEEN("unfinished-lost", "'producerGroup':'P|Q','topic':''")),
@@ -172,10 +172,10 @@ static void the_words_about_unfinished_work_fit_its_facts(void **state)
     }
 }
 
-static void a_loss_does_not_hide_what_was_missed_in_another_topic(void **state)
+static void a_loss_does_not_hide_the_released_finding(void **state)
 {
     (void)state;
-    json_t *findings = judge(TWO(LOST("'sparing':true"), MISSED("U")));
+    json_t *findings = judge(TWO(LOST("'sparing':true"), MISSED("T")));
     assert_int_equal(json_array_size(findings), 2);
     json_decref(findings);
 }
@@ -188,7 +188,7 @@ int main(void)
         cmocka_unit_test(the_samples_of_a_shared_producer_group_are_its_disagreements),
         cmocka_unit_test(amounts_add_up_and_a_client_is_named_once),
         cmocka_unit_test(the_words_about_unfinished_work_fit_its_facts),
-        cmocka_unit_test(a_loss_does_not_hide_what_was_missed_in_another_topic),
+        cmocka_unit_test(a_loss_does_not_hide_the_released_finding),
     };
     return cmocka_run_group_tests_name("application_judge", tests, NULL, NULL);
 }
