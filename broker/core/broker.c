@@ -4,6 +4,7 @@
 #include "broker/core/consume/pop_watch.h"
 
 #include "broker/core/access/access.h"
+#include "broker/core/channel/churn.h"
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/dispatch.h"
@@ -22,6 +23,7 @@
 #include "broker/core/replication/relay.h"
 #include "broker/core/services.h"
 #include "broker/core/stats/meters.h"
+#include "broker/core/stats/outcomes.h"
 #include "broker/core/txn/respondents.h"
 #include "broker/features/lite/lite.h"
 #include "broker/features/record/record.h"
@@ -103,6 +105,8 @@ struct machine_events broker_machine_events(struct broker *broker)
         .on_result = on_result,
         .on_queue_grown = on_queue_grown,
         .on_topic_changed = on_topic_changed,
+        .on_committed = outcomes_on_committed,
+        .on_acknowledged = outcomes_on_acknowledged,
         .on_lite_lost = lite_on_lost,
         .pack_entries = block_fetch_entries,
     };
@@ -125,6 +129,7 @@ void broker_channel_close(struct broker *broker, struct channel *channel)
     quota_on_channel_closed(channel);
     proposer_on_channel_closed(&broker->proposer, channel);
     client_calls_drop(&broker->client_calls, channel);
+    churn_on_closing(broker, channel);
     channels_drop(&broker->channels, channel, consumer_notices_members, broker);
     if (relayed && broker->relay != NULL) {
         relay_channel_closed(broker->relay, id);

@@ -289,6 +289,11 @@ struct machine_events {
     void (*on_queue_grown)(void *context, const struct queue *queue, int64_t first);
     /* A topic was created, changed or deleted (then topic is about to go). */
     void (*on_topic_changed)(void *context, const struct topic *topic, bool deleted);
+    /* A consumer's commit has raised an offset. `from` is negative if there was none. */
+    void (*on_committed)(void *context, struct slice group, const struct queue *queue, int64_t from,
+                         int64_t to);
+    /* Consumers have acknowledged so many messages of a topic, or committed them in its LMQs. */
+    void (*on_acknowledged)(void *context, struct slice group, struct slice topic, uint64_t count);
     /* Another client owns a lite topic that this one wanted (lite_state.h). */
     void (*on_lite_lost)(void *context, const struct lite_client *client, struct slice name);
     /* Called by reads, never by apply: the entries of a run's block (pack.h), borrowed until the

@@ -420,6 +420,13 @@ WARN_UNUSED enum status offset_move(struct machine *machine, struct slice group,
                                     struct topic *topic, int32_t queue_id, int64_t offset);
 /* No group stands beyond the end of a queue afterwards. */
 void offsets_lower_to_ends(struct machine *machine);
+static inline void acknowledged_report(const struct machine *machine, struct slice group,
+                                       struct slice topic, uint64_t count)
+{
+    if (count > 0 && machine->events.on_acknowledged != NULL) {
+        machine->events.on_acknowledged(machine->events.context, group, topic, count);
+    }
+}
 /* The offsets of one consumer group in one topic. */
 struct offset_row;
 /* Returns the work that it did, in queues. */
@@ -428,9 +435,6 @@ typedef size_t offset_row_visit(void *context, const struct offset_row *row, str
 /* Visit all rows, in steps. Cursor, budget and results are those of machine_backlog_scan(). */
 WARN_UNUSED enum status offsets_scan(const struct machine *machine, struct buf *cursor,
                                      size_t budget, offset_row_visit *visit, void *context);
-/* Retained messages from the row's offset on; all of them if it has none, or if row is NULL. */
-uint64_t offset_row_unread(const struct machine *machine, const struct offset_row *row,
-                           const struct queue *queue);
 /* NULL if the group has no offsets there. */
 struct offset_row *offset_row_find(const struct machine *machine, struct slice group,
                                    struct slice topic);

@@ -1,6 +1,6 @@
 /* Answers questions from the last complete account. */
 #include "broker/core/backlogs/backlog_passes.h"
-#include "broker/core/stats/delivered.h"
+#include "broker/core/stats/group_account.h"
 #include "broker/machine/consumers/readers.h"
 #include "broker/machine/hooks.h"
 #include "broker/machine/runs/queue_history.h"
@@ -61,7 +61,7 @@ bool work_is_awaited(const struct broker *broker, const struct work_owner *owner
     bool reads_lmqs = lite_has_lmqs(broker->machine) &&
                       !machine_offset_find(broker->machine, owner->group, owner->topic, 0, &offset);
     return members->message_model != MODEL_BROADCASTING &&
-           (reads_lmqs || !delivered_topic_left(broker, owner->group, owner->topic));
+           (reads_lmqs || !group_has_left(broker, owner->group, owner->topic));
 }
 
 uint64_t backlogs_spared_size(const struct broker *broker, const struct topic *topic)

@@ -320,6 +320,7 @@ static void membership_end(struct channels *channels, struct membership *members
     channels->membership_count--;
     free(membership);
     group->member_count--;
+    group->steady_ms = 0;
     if (group->member_count == 0) {
         group_free(channels, group);
     } else if (group->kind == MEMBER_CONSUMER && changed != NULL) {

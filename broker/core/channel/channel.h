@@ -163,6 +163,8 @@ struct client_group {
     int32_t message_model;
     int32_t consume_from;
     struct map subscriptions;
+    /* A log time since which no member has come or gone; 0 until it is next needed. */
+    uint64_t steady_ms;
     struct list changed;   /* In groups_changed; for consumer_notices.c, */
     uint64_t told_ms;      /* as are the time of the last notice, 0: there was none, */
     uint64_t clients_told; /* and a digest of the clients that were there. */

@@ -5,6 +5,8 @@
 #include "broker/core/hooks.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/stats/delivered.h"
+#include "broker/core/stats/outcomes.h"
+#include "broker/machine/consumers/pops.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/message.h"
@@ -236,6 +238,10 @@ static void put_messages(struct broker *broker, struct pop_reading *reading, con
         if (mark != 0) {
             release_one(broker, reading, message, 0, mark);
             continue;
+        }
+        if (message->repeats > 0 && message->last_pop_ms != POP_RELEASED && reading->pop_ms > 0) {
+            outcomes_on_popped_again(broker, name_slice(&reading->group),
+                                     name_slice(&reading->topic), message->last_pop_ms);
         }
         if (message->repeats > 0) {
             put_repeated(bytes, message, body);

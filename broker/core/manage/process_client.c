@@ -6,7 +6,7 @@
 #include "broker/core/manage/process_client.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/channel/client_mishaps.h"
+#include "broker/core/channel/churn.h"
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/manage/processors.h"
@@ -96,23 +96,6 @@ static bool join_producers(struct broker *broker, struct channel *channel,
     return true;
 }
 
-/* Each join makes all members divide the queues anew, unless they pop or broadcast. */
-static void note_member(struct broker *broker, struct membership *member, bool joined)
-{
-    enum consume_mode mode = member->habits.mode;
-    struct slice group = name_slice(&member->group->name);
-    if (!joined || member->channel->via != NULL || !broker_leads(broker) ||
-        mode == CONSUMES_BY_POP || mode == CONSUMES_BY_BROADCAST || group_is_system(group)) {
-        return;
-    }
-    struct mishap *joins = client_mishap(
-        broker, member->channel,
-        (struct mishap_event){.kind = OBSERVED_CONSUMERS_CHURN, .key = "group", .name = group});
-    if (joins != NULL && member->group->member_count > joins->peak) {
-        joins->peak = member->group->member_count;
-    }
-}
-
 /* The same as join_producers(). Sets *new_topic if the retry topic of the group is yet to be
  * created. */
 static bool join_consumer(struct broker *broker, struct channel *channel,
@@ -138,7 +121,12 @@ static bool join_consumer(struct broker *broker, struct channel *channel,
     }
     struct membership *member = channel_membership(channel, group);
     member_habits_update(&member->habits, data, !heartbeat->without_subscriptions, now);
-    note_member(broker, member, joined);
+    if (joined || group->steady_ms == 0) {
+        group->steady_ms = broker_now_ms(broker);
+    }
+    if (joined) {
+        churn_on_joined(broker, member);
+    }
     group->consume_type = data->consume_type;
     group->message_model = data->message_model;
     group->consume_from = data->consume_from;

@@ -7,12 +7,10 @@
 #include "broker/core/manage/summary.h"
 #include "broker/core/observe/progress_watch.h"
 #include "broker/core/stats/deadline_json.h"
-#include "broker/core/stats/delivered.h"
+#include "broker/core/stats/group_account.h"
 #include "broker/core/stats/group_figures.h"
 #include "broker/core/stats/queue_owners.h"
-#include "broker/machine/consumers/pops.h"
 #include "broker/machine/consumers/readers.h"
-#include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
@@ -38,16 +36,6 @@ struct detail {
     bool withheld; /* A consumer group was left out because the user may not see it. */
 };
 
-/* The offset of the first retained message that the consumer group has not been given. */
-static int64_t next_unread(const struct broker *broker, struct slice group,
-                           const struct queue *queue)
-{
-    int64_t offset = 0;
-    machine_offset_find(broker->machine, group, name_slice(&queue->topic->name), queue->id,
-                        &offset);
-    return i64_max(offset, queue->offset_first);
-}
-
 /* --- A consumer group --------------------------------------------------------------------- */
 
 static void put_owner(struct detail *detail, const struct client_group *consumers,
@@ -69,10 +57,10 @@ static void put_owner(struct detail *detail, const struct client_group *consumer
     }
 }
 
-static void put_age(struct detail *detail, const struct queue *queue, const struct backlog *backlog)
+static void put_age(struct detail *detail, const struct queue *queue, int64_t offset,
+                    const struct backlog *backlog)
 {
     struct broker *broker = detail->broker;
-    int64_t offset = group_oldest_unread(broker, detail->name, queue);
     int64_t age_ms;
     if (offset >= queue->offset_next) {
         json_member_int(&detail->json, "lagMs", 0);
@@ -96,18 +84,22 @@ static void put_queues(void *context, struct slice group, struct slice name, int
     }
     detail->last = name;
     const struct topic *topic = machine_topic_find(detail->broker->machine, name);
-    const struct client_group *consumers =
-        channels_group(&detail->broker->channels, MEMBER_CONSUMER, group);
+    if (topic == NULL) {
+        return;
+    }
+    const struct group_account account = group_account_open(detail->broker, group, topic);
     const struct backlog *backlog =
         backlog_find(detail->broker, &(struct work_owner){WORK_MESSAGES, group, name});
-    int32_t count = topic == NULL ? 0 : topic_readable_count(topic);
+    int32_t count = topic_readable_count(topic);
     for (int32_t id = 0; id < count && detail->queues++ < QUEUES_MAX; id++) {
         json_begin(&detail->json, '{');
         json_member_text(&detail->json, "topic", name);
         json_member_int(&detail->json, "queue", id);
-        put_age(detail, &topic->queues[id], backlog);
-        if (consumers != NULL) {
-            put_owner(detail, consumers, &topic->queues[id]);
+        const struct queue_account queue = queue_account_of(&account, &topic->queues[id]);
+        json_member_int(&detail->json, "inFlight", (int64_t)queue.in_flight);
+        put_age(detail, &topic->queues[id], queue.oldest, backlog);
+        if (account.members != NULL) {
+            put_owner(detail, account.members, &topic->queues[id]);
         }
         json_end(&detail->json, '}');
     }
@@ -222,7 +214,7 @@ static void put_consumer(void *context, struct slice group, struct slice name, i
     (void)queue_id;
     (void)offset;
     if (!slice_equals(name, detail->name) || slice_equals(group, detail->last) ||
-        detail->queues >= QUEUES_MAX || delivered_topic_left(broker, group, name)) {
+        detail->queues >= QUEUES_MAX || group_has_left(broker, group, name)) {
         return;
     }
     detail->last = group;
@@ -232,13 +224,11 @@ static void put_consumer(void *context, struct slice group, struct slice name, i
         return;
     }
     const struct topic *topic = machine_topic_find(broker->machine, name);
+    const struct group_account account = group_account_open(broker, group, topic);
     json_key_slice(&detail->json, group);
     json_begin(&detail->json, '[');
     for (int32_t id = 0, count = topic_readable_count(topic); id < count; id++) {
-        const struct queue *queue = &topic->queues[id];
-        int64_t unread = queue->offset_next - next_unread(broker, group, queue);
-        json_int(&detail->json, (unread > 0 ? unread : 0) +
-                                    machine_popped_count(broker->machine, group, name, id));
+        json_int(&detail->json, (int64_t)queue_account_of(&account, &topic->queues[id]).lag);
         detail->queues++;
     }
     json_end(&detail->json, ']');

@@ -4,7 +4,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/hooks.h"
 #include "broker/core/manage/processors.h"
-#include "broker/core/stats/delivered.h"
+#include "broker/core/stats/group_account.h"
 #include "broker/machine/consumers/readers.h"
 #include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/attributes/lite_names.h"
@@ -105,9 +105,8 @@ static void put_consumers(struct inquiry *inquiry, const struct client_group *co
     const struct subscription *subscription = client_group_subscription(consumers, inquiry->topic);
     json_member_bool(json, "connected", true);
     json_member_bool(json, "broadcasts", consumers->message_model == MODEL_BROADCASTING);
-    json_member_bool(
-        json, "left",
-        delivered_topic_left(inquiry->broker, name_slice(&consumers->name), inquiry->topic));
+    json_member_bool(json, "left",
+                     group_has_left(inquiry->broker, name_slice(&consumers->name), inquiry->topic));
     if (subscription != NULL && subscription->filter != NULL) {
         json_member_text(json, subscription->tags ? "tags" : "sql",
                          buf_slice(&subscription->expression));

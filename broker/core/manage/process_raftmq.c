@@ -1,6 +1,7 @@
 /* Requests of our own (extension.h): status of a replica, leader transfer, and what replicas say to
  * each other on the client port. docs/reference/requests.md has the bodies. */
 #include "broker/core/broker.h"
+#include "broker/core/channel/churn.h"
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/manage/processors.h"
@@ -145,6 +146,7 @@ enum status process_channel_closed(struct broker *broker, struct request *reques
     }
     struct channel *remote = channels_find_remote(&broker->channels, via, (uint64_t)via_id);
     if (remote != NULL) {
+        churn_on_closing(broker, remote);
         channels_drop(&broker->channels, remote, consumer_notices_members, broker);
     }
     return STATUS_PENDING;

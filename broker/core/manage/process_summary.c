@@ -5,7 +5,7 @@
 #include "broker/core/manage/summary.h"
 #include "broker/core/manage/viewer.h"
 #include "broker/core/read/store_reads.h"
-#include "broker/core/stats/delivered.h"
+#include "broker/core/stats/group_account.h"
 #include "broker/core/stats/group_figures.h"
 #include "broker/core/stats/meters.h"
 #include "broker/machine/consumers/backlog.h"
@@ -135,7 +135,7 @@ static void put_lag(void *context, struct slice group, struct slice topic, uint6
     struct page *page = context;
     bool hidden = page->filtered &&
                   viewer_rights(page->broker, page->request, ACL_GET, RESOURCE_GROUP, group) == 0;
-    if (!hidden && !delivered_topic_left(page->broker, group, topic)) {
+    if (!hidden && !group_has_left(page->broker, group, topic)) {
         json_begin(&page->json, '[');
         json_text(&page->json, group);
         json_text(&page->json, topic);

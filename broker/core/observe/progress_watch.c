@@ -4,8 +4,7 @@
 #include "broker/core/stats/delivered.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/backlog.h"
-#include "broker/machine/consumers/pops.h"
-#include "common/remoting/body_heartbeat.h"
+#include "common/base/min_max.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -15,7 +14,7 @@ enum {
     PASSES_PER_DELAY = 30,
     /* The most bytes for watching consumers. Beyond that, further pairs of consumer group and topic
      * are not watched. */
-    WATCHED_SIZE_MAX = LIMITS_PICK(8192, 16) * 1024,
+    WATCHED_SIZE_MAX = LIMITS_PICK(12288, 24) * 1024,
 };
 
 static size_t size_of(int32_t queue_count)
@@ -42,14 +41,6 @@ void progress_watch_clear(struct progress_watch *watch)
     *watch = (struct progress_watch){0};
 }
 
-bool consumers_pop(const struct broker *broker, const struct client_group *members,
-                   struct slice topic)
-{
-    return members->consume_type == CONSUME_POP ||
-           machine_mode_find(broker->machine, name_slice(&members->name), topic).mode ==
-               REQUEST_MODE_POP;
-}
-
 /* The scan's context while it visits one consumer group on one topic. */
 struct look {
     struct broker *broker;
@@ -60,16 +51,12 @@ struct look {
     /* Every queue should be locked: several consumers share the queues, and at least one is
      * orderly. */
     bool locks;
-    bool pops;
+    struct group_account account;
 };
 
 static int64_t offset_of(const struct look *look, int32_t queue_id)
 {
-    int64_t offset = -1;
-    return machine_offset_find(look->broker->machine, look->group, name_slice(&look->topic->name),
-                               queue_id, &offset)
-               ? offset
-               : -1;
+    return queue_work_of(&look->account.work, &look->topic->queues[queue_id]).offset;
 }
 
 static bool is_overtaken(const struct look *look)
@@ -94,31 +81,45 @@ static bool has_unmatched_filter(const struct look *look, const struct client_gr
            delivered_nothing(look->broker, look->group, topic, subscription->given_before);
 }
 
-static void watch_offset(const struct look *look, struct pair_watch *pair,
+/* Returns whether the group has committed or acknowledged anything since the last scan. */
+static bool watch_offset(const struct look *look, struct pair_watch *pair,
                          const struct queue *queue)
 {
     struct queue_watch *watch = &pair->queues[queue->id];
+    const struct queue_work work = queue_work_of(&look->account.work, queue);
+    // This replica does not know what another one has given to a consumer that pulls there.
+    if (pair->unmatched && watch->offset >= 0 && work.offset > watch->offset &&
+        (look->account.way == WAY_POP ||
+         traffic_pull_offset(&look->broker->traffic, look->group, queue) >= work.offset)) {
+        pair->skipped += work.offset - watch->offset;
+    }
+    int64_t before = watch->passed;
+    watch->offset = work.offset;
+    watch->passed = work.offset - (int64_t)work.popped;
+    return watch->passed > i64_max(before, 0);
+}
+
+static void watch_front(const struct look *look, struct pair_watch *pair, const struct queue *queue,
+                        bool finished)
+{
+    struct queue_watch *watch = &pair->queues[queue->id];
+    const struct queue_front front = queue_front_of(&look->account, queue);
     uint64_t now_ms = look->now_ms;
     uint64_t age_ms = watch->mark_ms == 0 ? 0 : now_ms - watch->mark_ms;
-    int64_t offset = offset_of(look, queue->id);
-    if (offset != watch->offset) {
+    if (front.offset != watch->front.offset || front.pop_ms != watch->front.pop_ms) {
         pair->moved_ms = now_ms;
-        pair->caught_up_ms = age_ms >= look->delay_ms / 2 ? now_ms : pair->caught_up_ms;
-        // This replica does not know what another one has given to a consumer that pulls there.
-        bool read_here =
-            look->pops || traffic_pull_offset(&look->broker->traffic, look->group, queue) >= offset;
-        pair->skipped +=
-            read_here && watch->offset >= 0 && offset > watch->offset ? offset - watch->offset : 0;
-        watch->offset = offset;
+        pair->caught_up_ms = finished && age_ms >= look->delay_ms / 2 ? now_ms : pair->caught_up_ms;
         watch->still_ms = 0;
     }
-    if ((offset < 0 ? queue->offset_first : offset) >= queue->offset_next) {
+    watch->still_ms = front.state == watch->front.state ? watch->still_ms : 0;
+    watch->front = front;
+    if (front.state == FRONT_NONE) {
         watch->mark_ms = watch->still_ms = 0;
         watch->was_late = false;
         return;
     }
     watch->still_ms = watch->still_ms == 0 ? now_ms : watch->still_ms;
-    if (watch->mark_ms == 0 || offset >= watch->mark) {
+    if (watch->mark_ms == 0 || front.offset >= watch->mark) {
         watch->was_late = age_ms >= LAG_DELAYS * look->delay_ms;
         watch->mark = queue->offset_next;
         watch->mark_ms = now_ms;
@@ -158,6 +159,7 @@ static struct pair_watch *pair_new(const struct look *look, const uint64_t key[2
     pair->queue_count = count;
     for (int32_t id = 0; id < count; id++) {
         pair->queues[id].offset = offset_of(look, id);
+        pair->queues[id].front = queue_front_of(&look->account, &look->topic->queues[id]);
     }
     watch->size += size_of(count);
     map_put(&watch->pairs, &pair->node, slice_of(pair->key, sizeof pair->key));
@@ -180,23 +182,22 @@ static void visit(void *context, struct slice group, struct slice topic, uint64_
 {
     struct look *look = context;
     struct broker *broker = look->broker;
-    const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
+    look->group = group;
+    look->topic = machine_topic_find(broker->machine, topic);
+    look->account = group_account_open(broker, group, look->topic);
+    const struct client_group *members = look->account.members;
     if (group_is_system(group) || slice_equals_text(group, GROUP_DEAD_LETTERS) ||
-        (members != NULL && members->message_model == MODEL_BROADCASTING) ||
-        delivered_topic_left(broker, group, topic)) {
+        look->account.way == WAY_NONE) {
         return;
     }
     lag_history_add(&broker->progress_watch->lags, group, messages);
-    look->group = group;
-    look->topic = machine_topic_find(broker->machine, topic);
     look->locks = members != NULL && members->member_count > 1 && !topic_is_retry(topic) &&
                   machine_group_holds_lock(broker->machine, group, broker_now_ms(broker));
-    look->pops = members != NULL && consumers_pop(broker, members, topic);
     const uint64_t key[2] = {map_hash(group), look->topic->id};
     struct pair_watch *pair = pair_find(look, key);
     bool unmatched = has_unmatched_filter(look, members);
     bool has_news = pair != NULL && pair->caught_up_ms != 0 &&
-                    look->now_ms - pair->caught_up_ms < look->delay_ms;
+                    look->now_ms - pair->caught_up_ms < LISTENER_DELAYS * look->delay_ms;
     // A consumer group that has just emptied its queues is examined once more, which may show that
     // it was behind.
     bool had_backlog = pair != NULL && pair->messages > 0;
@@ -215,8 +216,9 @@ static void visit(void *context, struct slice group, struct slice topic, uint64_
     pair->skipped = pair->unmatched ? pair->skipped : 0;
     pair->unmatched = unmatched;
     for (int32_t id = 0; id < pair->queue_count; id++) {
-        watch_offset(look, pair, &look->topic->queues[id]);
-        watch_owner(look, &pair->queues[id], &look->topic->queues[id]);
+        const struct queue *queue = &look->topic->queues[id];
+        watch_front(look, pair, queue, watch_offset(look, pair, queue));
+        watch_owner(look, &pair->queues[id], queue);
     }
 }
 

@@ -1,4 +1,4 @@
-/* Follows the offsets of consumer groups, to tell a stuck queue from a busy one.
+/* Follows what consumer groups finish (group_account.h), to tell a stuck queue from a busy one.
  *
  * The leader scans all offsets a few at a time, and keeps a record only where something may be
  * wrong. It reads no index: the age of a backlog is the time since the scan first saw it, so a new
@@ -7,14 +7,17 @@
 #define BROKER_CORE_OBSERVE_PROGRESS_WATCH_H
 
 #include "broker/core/observe/survey.h"
+#include "broker/core/stats/group_account.h"
 #include "broker/core/stats/lag_history.h"
 
 struct queue_watch {
     int64_t offset; /* The consumer group's offset at the last scan; -1 if it has none. */
+    int64_t passed; /* That offset, less the popped messages that are not acknowledged. */
+    struct queue_front front;
     /* The queue's end offset at mark_ms. The consumer group has not reached it yet. */
     int64_t mark;
     uint64_t mark_ms; /* When `mark` was taken; 0 if no message waits. */
-    /* Since when the offset has not moved although messages wait; otherwise 0. */
+    /* Since when `front` has not changed; 0 with FRONT_NONE. */
     uint64_t still_ms;
     uint64_t touched_ms; /* When a consumer last pulled from the queue or committed an offset. */
     /* Since when the queue has been unlocked although its consumer group holds other locks;
@@ -35,8 +38,8 @@ struct pair_watch {
     uint64_t pass;
     uint64_t messages;     /* The number of messages not yet consumed. */
     uint64_t changed_ms;   /* When the consumer group's first member came, or its last one left. */
-    uint64_t moved_ms;     /* When an offset last moved. */
-    uint64_t caught_up_ms; /* When an offset last moved in a queue that had an old backlog. */
+    uint64_t moved_ms;     /* When a front last changed. */
+    uint64_t caught_up_ms; /* When the group last finished a message of an old backlog. */
     bool attended;
     bool unmatched; /* The consumer group has a filter, under which it has received no message. */
     /* The number of messages that the offsets have passed while `unmatched` was set. */
@@ -55,16 +58,17 @@ struct progress_watch {
     struct lag_history lags;
 };
 
-/* A backlog that is being consumed counts as lag once it is this many times findingDelayMs old. */
-enum { LAG_DELAYS = 5 };
+/* Multiples of findingDelayMs. A correct application can look sick for less than these. */
+enum {
+    LAG_DELAYS = 5,      /* To work off a backlog. */
+    LISTENER_DELAYS = 5, /* To finish one message. */
+    COMMIT_DELAYS = 60,  /* Between the commits of an application that chooses their time. */
+    PAUSE_DELAYS = 1500, /* Between the runs of a daily job. */
+};
 
 void progress_watch_clear(struct progress_watch *watch);
 /* Call every BROKER_TICK_MS, on a leader. */
 void progress_watch_tick(struct broker *broker);
-
-/* Whether a consumer group pops the topic's messages rather than pulls them. */
-bool consumers_pop(const struct broker *broker, const struct client_group *members,
-                   struct slice topic);
 
 /* Adds the observations about consumers' progress to the report. */
 void survey_progress(struct survey *survey);

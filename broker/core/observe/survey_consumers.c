@@ -2,9 +2,8 @@
  * ids, differing subscriptions and retry storms. */
 #include "broker/core/broker.h"
 #include "broker/core/observe/survey.h"
-#include "broker/core/stats/delivered.h"
-#include "broker/core/stats/group_figures.h"
-#include "broker/machine/consumers/unresolved_letters.h"
+#include "broker/core/stats/outcomes.h"
+#include "broker/machine/consumers/queue_work.h"
 #include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
@@ -233,10 +232,15 @@ static void survey_habits(struct survey *survey, const struct members *members)
 static void survey_failures(struct survey *survey, const struct members *members,
                             struct slice topic)
 {
-    uint64_t given = 0;
-    uint64_t failed = 0;
-    delivered_last_minute(survey->broker, members->name, topic, &given, &failed);
-    if (failed >= FAILURES_MIN && 2 * failed >= given &&
+    const struct outcomes minute = outcomes_of(survey->broker, members->name, topic);
+    uint64_t failed = minute.failed.sum;
+    uint64_t finished = minute.finished.sum;
+    struct name retry;
+    if (failed >= FAILURES_MIN && topic_retry_of(members->name, &retry)) {
+        finished += outcomes_of(survey->broker, members->name, name_slice(&retry)).finished.sum;
+    }
+    // Failures are known sooner than commits, so they are compared with the deliveries too.
+    if (failed >= FAILURES_MIN && failed > finished && 2 * failed >= minute.delivered.sum &&
         observation_begin(&survey->report, OBSERVED_RETRY_STORM, "group", members->name)) {
         observation_put_list(&survey->report, "topics", topic);
         json_member_int(&survey->report.json, "count", (int64_t)failed);
@@ -322,7 +326,7 @@ void survey_dead_letters(struct survey *survey)
         if (!survey_spend(survey, dead ? topic->queue_count : 1)) {
             return;
         }
-        int64_t count = dead ? unresolved_letters(machine, topic) : 0;
+        int64_t count = dead ? (int64_t)unresolved_letters(machine, topic) : 0;
         if (count > 0 && survey_shows(survey, "group", topic_group(node->key)) &&
             observation_begin(&survey->report, OBSERVED_DEAD_LETTERS, "group",
                               topic_group(node->key))) {

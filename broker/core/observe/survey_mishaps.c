@@ -1,6 +1,6 @@
 /* Reports the clients' mistakes that channel/client_mishaps.h has recorded as they happened. */
 #include "broker/core/broker.h"
-#include "broker/core/channel/client_mishaps.h"
+#include "broker/core/channel/churn.h"
 #include "broker/core/observe/survey.h"
 #include "broker/machine/consumers/fork.h"
 #include "common/base/min_max.h"
@@ -8,10 +8,6 @@
 
 #include <ctype.h>
 #include <string.h>
-
-/* How many joins count as churn in a consumer group. Some are normal: each consumer joins once in a
- * rolling restart, and once more after a failover. */
-enum { CHURN_JOINS_MIN = 10, CHURN_JOINS_PER_MEMBER = 3 };
 
 static bool is_shown(const struct survey *survey, const struct mishap_event *event)
 {
@@ -26,9 +22,9 @@ static bool is_reported(const struct broker *broker, const struct mishap *mishap
         const struct group *group = machine_group_find(broker->machine, mishap->event.name);
         return group != NULL && !group->config.consume_orderly;
     }
-    if (mishap->event.kind == OBSERVED_CONSUMERS_CHURN) {
-        return mishap->count >= CHURN_JOINS_MIN &&
-               mishap->count >= CHURN_JOINS_PER_MEMBER * mishap->peak;
+    if (mishap->event.kind == OBSERVED_CONSUMERS_CHURN ||
+        mishap->event.kind == OBSERVED_CONSUMERS_CRASH) {
+        return churn_is_excessive(mishap);
     }
     return mishap->event.kind != OBSERVED_TOPIC_MISTYPED;
 }
@@ -63,6 +59,8 @@ void survey_mishaps(struct survey *survey)
             if (kind == OBSERVED_MESSAGE_TOO_LARGE) {
                 json_member_int(&survey->report.json, "bytes", (int64_t)mishap->peak);
                 json_member_int(&survey->report.json, "limit", broker->settings->message_body_max);
+            } else if (kind == OBSERVED_CONSUMERS_CRASH) {
+                json_member_int(&survey->report.json, "crashes", (int64_t)mishap->peak);
             }
             observation_end(&survey->report);
         }

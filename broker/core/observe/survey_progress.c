@@ -3,9 +3,7 @@
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/observe/progress_watch.h"
 #include "broker/core/stats/queue_owners.h"
-#include "broker/machine/consumers/pops.h"
 #include "common/base/min_max.h"
-#include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
 
 #include <inttypes.h>
@@ -18,7 +16,7 @@ struct view {
     const struct topic *topic;
     const struct client_group *members; /* NULL if no consumer is connected. */
     struct slice group;
-    bool pops;
+    struct group_account account;
 };
 
 /* The time since `since_ms`, or 0 if `since_ms` is 0. */
@@ -76,75 +74,97 @@ static const struct channel *owner_of(const struct view *view, int32_t id)
                          queue_owner(&broker->traffic, view->group, &view->topic->queues[id]));
 }
 
-static bool is_held(const struct view *view, int32_t id)
+enum standstill {
+    STANDSTILL_NONE,
+    STANDSTILL_HELD,   /* A consumer has the queue's front, and does not finish it. */
+    STANDSTILL_UNREAD, /* No consumer takes it. */
+};
+
+/* For how long the queue has stood still, not counting the time before the consumers came or left.
+ */
+static uint64_t still_for_ms(const struct view *view, int32_t id)
 {
-    return view->pops ? machine_popped_count(view->survey->broker->machine, view->group,
-                                             name_slice(&view->pair->topic), id) > 0
-                      : owner_of(view, id) != NULL;
+    return u64_min(age_of(view, view->pair->queues[id].still_ms),
+                   age_of(view, view->pair->changed_ms));
 }
 
-/* Reports the queues whose offsets do not move although messages wait: with `held`, those that a
- * consumer is working on; otherwise those that no consumer reads. */
-static void survey_still(const struct view *view, bool held)
+static enum standstill standstill_of(const struct view *view, int32_t id)
+{
+    const struct queue *queue = &view->topic->queues[id];
+    const struct queue_front *front = &view->pair->queues[id].front;
+    enum group_way way = view->account.way;
+    if (still_for_ms(view, id) < (way == WAY_PULL ? LISTENER_DELAYS : 1) * view->survey->delay_ms ||
+        i64_max(front->offset, queue->offset_first) >= queue->offset_next) {
+        return STANDSTILL_NONE;
+    }
+    if (front->state != FRONT_QUEUED) {
+        return STANDSTILL_HELD;
+    }
+    if (topic_attributes_have(buf_slice(&view->topic->attributes), TOPIC_TYPE_PRIORITY)) {
+        return STANDSTILL_NONE; // Low priorities wait for higher ones.
+    }
+    bool pulled = way == WAY_PULL ? queue_account_of(&view->account, queue).in_flight > 0
+                                  : owner_of(view, id) != NULL;
+    return pulled ? STANDSTILL_HELD : STANDSTILL_UNREAD;
+}
+
+/* A standstill is a mistake once it has lasted longer than a correct consumer of that way needs. */
+static enum observation_kind kind_of(const struct view *view, enum standstill standstill,
+                                     uint64_t still_ms)
+{
+    enum group_way way = view->account.way;
+    uint64_t delays = still_ms / view->survey->delay_ms;
+    if (standstill == STANDSTILL_HELD) {
+        return delays >= (way == WAY_PULL ? COMMIT_DELAYS : LISTENER_DELAYS) ? OBSERVED_QUEUE_STUCK
+                                                                             : OBSERVED_QUEUE_HELD;
+    }
+    return way == WAY_PUSH || delays >= PAUSE_DELAYS ? OBSERVED_QUEUE_UNCONSUMED
+                                                     : OBSERVED_QUEUE_WAITING;
+}
+
+static void survey_still(const struct view *view, enum standstill standstill)
 {
     struct json_writer *json = &view->survey->report.json;
-    struct host owners[QUEUES_SHOWN_MAX];
-    size_t owner_count = 0;
+    int32_t shown[QUEUES_SHOWN_MAX];
     size_t count = 0;
-    int64_t messages = 0;
+    uint64_t messages = 0;
     uint64_t still_ms = 0;
     for (int32_t id = 0; id < view->pair->queue_count; id++) {
-        const struct queue_watch *watch = &view->pair->queues[id];
-        const struct queue *queue = &view->topic->queues[id];
-        int64_t offset = i64_max(watch->offset, queue->offset_first);
-        if (!has_lasted(view, watch->still_ms) || offset >= queue->offset_next ||
-            is_held(view, id) != held) {
-            continue;
-        }
-        if (count == 0) {
-            if (!begin(view, held ? OBSERVED_QUEUE_STUCK : OBSERVED_QUEUE_UNCONSUMED)) {
-                return;
+        if (standstill_of(view, id) == standstill) {
+            if (count < QUEUES_SHOWN_MAX) {
+                shown[count++] = id;
             }
-            json_key(json, "queues");
-            json_begin(json, '[');
+            messages += queue_account_of(&view->account, &view->topic->queues[id]).lag;
+            still_ms = u64_max(still_for_ms(view, id), still_ms);
         }
-        if (count++ < QUEUES_SHOWN_MAX) {
-            put_queue(view, id, held && !view->pops ? offset : -1);
-            if (held && !view->pops) {
-                owners[owner_count++] = owner_of(view, id)->host;
-            }
-        }
-        messages += queue->offset_next - offset;
-        still_ms = u64_max(age_of(view, watch->still_ms), still_ms);
     }
-    if (count == 0) {
+    if (count == 0 || !begin(view, kind_of(view, standstill, still_ms))) {
         return;
+    }
+    struct host owners[QUEUES_SHOWN_MAX];
+    size_t owner_count = 0;
+    json_key(json, "queues");
+    json_begin(json, '[');
+    for (size_t i = 0; i < count; i++) {
+        const struct channel *owner = owner_of(view, shown[i]);
+        const struct queue_front *front = &view->pair->queues[shown[i]].front;
+        bool named = standstill == STANDSTILL_HELD && front->state != FRONT_PAGED;
+        put_queue(view, shown[i],
+                  named ? i64_max(front->offset, view->topic->queues[shown[i]].offset_first) : -1);
+        if (owner != NULL) {
+            owners[owner_count++] = owner->host;
+        }
     }
     json_end(json, ']');
     json_member_int(json, "stillMs", (int64_t)still_ms);
-    json_member_bool(json, "pops", view->pops);
-    json_member_int(json, "messages", messages);
+    json_member_bool(json, "pops", view->account.way == WAY_POP);
+    json_member_int(json, "messages", (int64_t)messages);
     if (owner_count > 0) {
         observation_put_hosts(&view->survey->report, "clients", owners, owner_count);
     } else {
         survey_put_members(view->survey, view->members);
     }
     observation_end(&view->survey->report);
-}
-
-/* Whether a queue whose offset stands still indicates a fault. It does not if a pull consumer
- * commits when it likes, in a retry topic (a pop takes only its own topic's retries), or in a
- * priority topic (low priorities wait for higher ones). */
-static bool must_move(const struct view *view)
-{
-    LIST_FOREACH(at, &view->members->members)
-    {
-        if (CONTAINER_OF(at, struct membership, in_group)->habits.mode == CONSUMES_BY_PULL) {
-            return false;
-        }
-    }
-    return !topic_is_retry(name_slice(&view->pair->topic)) &&
-           !topic_attributes_have(buf_slice(&view->topic->attributes), TOPIC_TYPE_PRIORITY);
 }
 
 /* Returns the queue that has nine tenths of the topic's messages in this broker group, or -1. */
@@ -203,9 +223,12 @@ static void survey_abandoned(const struct view *view)
     }
     // The group counts as offline only if its offsets stand still too, because consumers behind
     // Apache's proxy send no heartbeats here.
-    if (view->members == NULL && waits && pair->messages > 0 &&
-        (pair->moved_ms == 0 || has_lasted(view, pair->moved_ms)) &&
-        begin(view, OBSERVED_CONSUMERS_OFFLINE)) {
+    uint64_t away_ms = age_of(view, u64_max(pair->moved_ms, pair->changed_ms));
+    uint64_t delays = away_ms / view->survey->delay_ms;
+    if (view->members == NULL && waits && pair->messages > 0 && delays > 0 &&
+        begin(view,
+              delays >= PAUSE_DELAYS ? OBSERVED_CONSUMERS_OFFLINE : OBSERVED_CONSUMERS_AWAY)) {
+        json_member_int(&view->survey->report.json, "stillMs", (int64_t)away_ms);
         end_with(view, "messages", (int64_t)pair->messages);
     }
 }
@@ -256,7 +279,8 @@ static void survey_filter(const struct view *view)
 static void survey_pair(struct view *view)
 {
     const struct pair_watch *pair = view->pair;
-    if (pair->caught_up_ms != 0 && !has_lasted(view, pair->caught_up_ms) &&
+    if (pair->caught_up_ms != 0 &&
+        age_of(view, pair->caught_up_ms) < LISTENER_DELAYS * view->survey->delay_ms &&
         begin(view, OBSERVED_CATCHING_UP)) {
         observation_end(&view->survey->report);
     }
@@ -270,10 +294,11 @@ static void survey_pair(struct view *view)
     if (view->members == NULL || !survey_spend(view->survey, view->members->member_count)) {
         return;
     }
-    view->pops = consumers_pop(view->survey->broker, view->members, name_slice(&pair->topic));
-    if (must_move(view)) {
-        survey_still(view, true);
-        survey_still(view, false);
+    view->account = group_account_open(view->survey->broker, view->group, view->topic);
+    // A retry topic can stand still for good, because a pop takes only its own topic's retries.
+    if (view->account.way != WAY_NONE && !topic_is_retry(name_slice(&pair->topic))) {
+        survey_still(view, STANDSTILL_HELD);
+        survey_still(view, STANDSTILL_UNREAD);
     }
     survey_ordering(view);
     survey_filter(view);

@@ -16,6 +16,7 @@
 #include "broker/core/produce/send_delay.h"
 #include "broker/core/read/position_reader.h"
 #include "broker/core/stats/delivered.h"
+#include "broker/core/stats/outcomes.h"
 #include "common/base/decimal.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
@@ -174,7 +175,13 @@ static enum status put_back(struct broker *broker, const struct send_back *back,
         return STATUS_MESSAGE_ILLEGAL;
     }
     returned.message.properties = buf_slice(properties);
-    return append(broker, back, &returned);
+    struct slice origin = message.topic;
+    (void)properties_find(message.properties, PROPERTY_RETRY_TOPIC, &origin);
+    status = append(broker, back, &returned);
+    if (status == STATUS_PENDING) {
+        outcomes_on_sent_back(broker, name_slice(&back->group), message.topic, origin);
+    }
+    return status;
 }
 
 static enum status choose_place(struct broker *broker, const struct send_back *back,

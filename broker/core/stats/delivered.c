@@ -2,12 +2,8 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/stats/meters.h"
-#include "common/remoting/names.h"
 
-enum { PAIR_SIZE_MAX = 2 * NAME_MAX_SIZE + 1 };
-
-/* topic@group */
-static struct slice key_of(struct slice group, struct slice topic, uint8_t *key)
+struct slice delivered_key(struct slice group, struct slice topic, uint8_t key[DELIVERED_KEY_MAX])
 {
     memcpy(key, topic.data, topic.size);
     key[topic.size] = '@';
@@ -23,8 +19,8 @@ void delivered_count(struct broker *broker, struct slice group, struct slice top
     if (count == 0) {
         return;
     }
-    uint8_t key[PAIR_SIZE_MAX];
-    struct slice both = key_of(group, topic, key);
+    uint8_t key[DELIVERED_KEY_MAX];
+    struct slice both = delivered_key(group, topic, key);
     rates_add(&broker->rates, RATE_GROUP_GET_NUMS, both, count);
     rates_add(&broker->rates, RATE_GROUP_GET_SIZE, both, bytes);
     rates_add(&broker->rates, RATE_TOPIC_GET_NUMS, topic, count);
@@ -36,36 +32,27 @@ void delivered_count(struct broker *broker, struct slice group, struct slice top
 
 void delivered_count_back(struct broker *broker, struct slice group, struct slice topic)
 {
-    uint8_t key[PAIR_SIZE_MAX];
+    uint8_t key[DELIVERED_KEY_MAX];
     if (topic.size <= NAME_MAX_SIZE) {
-        rates_add(&broker->rates, RATE_GROUP_BACK_NUMS, key_of(group, topic, key), 1);
+        rates_add(&broker->rates, RATE_GROUP_BACK_NUMS, delivered_key(group, topic, key), 1);
     }
 }
 
 double delivered_per_second(const struct broker *broker, struct slice group, struct slice topic)
 {
-    uint8_t key[PAIR_SIZE_MAX];
+    uint8_t key[DELIVERED_KEY_MAX];
     struct rate_view view;
-    bool any = rates_find(&broker->rates, RATE_GROUP_GET_NUMS, key_of(group, topic, key), &view);
+    bool any =
+        rates_find(&broker->rates, RATE_GROUP_GET_NUMS, delivered_key(group, topic, key), &view);
     return any ? view.minute.per_second : 0;
-}
-
-void delivered_last_minute(const struct broker *broker, struct slice group, struct slice topic,
-                           uint64_t *given, uint64_t *failed)
-{
-    uint8_t key[PAIR_SIZE_MAX];
-    struct slice both = key_of(group, topic, key);
-    struct rate_view view;
-    *given = rates_find(&broker->rates, RATE_GROUP_GET_NUMS, both, &view) ? view.minute.sum : 0;
-    *failed = rates_find(&broker->rates, RATE_GROUP_BACK_NUMS, both, &view) ? view.minute.sum : 0;
 }
 
 uint64_t delivered_total(const struct broker *broker, struct slice group, struct slice topic)
 {
-    uint8_t key[PAIR_SIZE_MAX];
+    uint8_t key[DELIVERED_KEY_MAX];
     return topic.size > NAME_MAX_SIZE
                ? 0
-               : rates_total(&broker->rates, RATE_GROUP_GET_NUMS, key_of(group, topic, key));
+               : rates_total(&broker->rates, RATE_GROUP_GET_NUMS, delivered_key(group, topic, key));
 }
 
 bool delivered_nothing(const struct broker *broker, struct slice group, struct slice topic,
@@ -73,12 +60,4 @@ bool delivered_nothing(const struct broker *broker, struct slice group, struct s
 {
     uint64_t total = delivered_total(broker, group, topic);
     return total == 0 ? broker->rates.by_key.count < RATES_MAX : total == before;
-}
-
-bool delivered_topic_left(const struct broker *broker, struct slice group, struct slice topic)
-{
-    const struct client_group *consumers =
-        channels_group(&broker->channels, MEMBER_CONSUMER, group);
-    return consumers != NULL && consumers->subscriptions.count > 0 && !topic_is_retry(topic) &&
-           client_group_subscription(consumers, topic) == NULL;
 }

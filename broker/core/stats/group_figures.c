@@ -1,15 +1,16 @@
 #include "broker/core/stats/group_figures.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/stats/delivered.h"
+#include "broker/core/stats/group_account.h"
+#include "broker/core/stats/outcomes.h"
 #include "broker/machine/consumers/pop_sample.h"
+#include "broker/machine/consumers/queue_work.h"
 #include "broker/machine/consumers/readers.h"
-#include "broker/machine/consumers/unresolved_letters.h"
 #include "broker/machine/delays/delays.h"
 #include "broker/machine/runs/queue_history.h"
 #include "common/base/min_max.h"
-#include "common/remoting/body_heartbeat.h"
 #include "common/remoting/body_topic.h"
+#include "common/remoting/diagnosis/consumer_figures.h"
 #include "common/remoting/names.h"
 
 #include <stdlib.h>
@@ -62,22 +63,6 @@ void group_topics_index_close(struct group_topics_index *index)
     map_close(&index->groups);
 }
 
-static int64_t next_offset(const struct machine *machine, struct slice group,
-                           const struct queue *queue)
-{
-    int64_t offset = 0;
-    machine_offset_find(machine, group, name_slice(&queue->topic->name), queue->id, &offset);
-    return i64_min(i64_max(offset, queue->offset_first), queue->offset_next);
-}
-
-int64_t group_oldest_unread(const struct broker *broker, struct slice group,
-                            const struct queue *queue)
-{
-    int64_t popped = machine_popped_sample(broker->machine, group, queue, 1).first;
-    return i64_min(next_offset(broker->machine, group, queue),
-                   i64_max(popped, queue->offset_first));
-}
-
 bool queued_age_ms(struct broker *broker, const struct queue *queue, int64_t offset,
                    int64_t *age_ms)
 {
@@ -93,39 +78,40 @@ struct figures {
     struct broker *broker;
     struct slice group;
     struct json_writer *json;
-    double rate;
-    int64_t lag_ms;
-    int64_t retries;
+    struct consumer_figures totals;
     size_t topics;
     size_t queues;
-    size_t retry_queues;
-    int64_t unreadable_queues;
     size_t ages;
     size_t deliveries;
 };
 
-static void add_queue(struct figures *sum, const struct queue *queue)
+static struct figure age_at(struct figures *sum, const struct queue *queue, int64_t offset)
 {
-    const struct machine *machine = sum->broker->machine;
-    int64_t oldest = group_oldest_unread(sum->broker, sum->group, queue);
-    int64_t age_ms;
+    int64_t age_ms = 0;
+    bool known = offset == queue->offset_next ||
+                 (sum->ages++ < AGES_MAX && queued_age_ms(sum->broker, queue, offset, &age_ms));
+    return (struct figure){!known, (double)age_ms};
+}
+
+static void add_queue(struct figures *sum, const struct group_account *group,
+                      const struct queue *queue)
+{
+    struct consumer_figures *totals = &sum->totals;
+    const struct queue_account account = queue_account_of(group, queue);
     bool of_retries = topic_is_retry(name_slice(&queue->topic->name));
     sum->queues++;
-    sum->retry_queues += of_retries;
-    if (oldest == queue->offset_next) {
-        return;
-    }
-    if (sum->ages++ < AGES_MAX && queued_age_ms(sum->broker, queue, oldest, &age_ms)) {
-        sum->lag_ms = i64_max(sum->lag_ms, age_ms);
-    }
+    totals->queues.value += !of_retries;
+    totals->waiting.value += (double)(account.lag - account.in_flight);
+    totals->in_flight.value += (double)account.in_flight;
+    const struct figure age = age_at(sum, queue, account.oldest);
+    figure_add(&totals->lag_ms, FIGURE_HIGHEST, age);
+    figure_add(&totals->wait_ms, FIGURE_HIGHEST,
+               account.wanted == account.oldest ? age : age_at(sum, queue, account.wanted));
     // A popped message is retried where it is, and a pulled one through the retry topic.
     struct pop_sample popped =
-        machine_popped_sample(machine, sum->group, queue, DELIVERIES_MAX - sum->deliveries);
+        pop_sample_take(&group->work, queue, DELIVERIES_MAX - sum->deliveries);
     sum->deliveries += popped.examined;
-    sum->retries += popped.repeated;
-    if (of_retries) {
-        sum->retries += queue->offset_next - next_offset(machine, sum->group, queue);
-    }
+    totals->retries.value += (double)(popped.repeated + (of_retries ? account.work.unread : 0));
 }
 
 /* Routes hide these from consumers, so their messages count as no lag. */
@@ -138,31 +124,47 @@ static int64_t unreadable_queues(const struct topic *topic)
     return i64_max(topic->write_queue_count - readable, 0);
 }
 
-/* Call it once for each topic, since it also adds the rate. */
+static void add_rates(struct figures *sum, struct slice topic)
+{
+    const struct outcomes minute = outcomes_of(sum->broker, sum->group, topic);
+    sum->totals.consume_rate.value += minute.delivered.per_second;
+    figure_add(&sum->totals.finish_rate, FIGURE_RATE,
+               (struct figure){!minute.known, minute.finished.per_second});
+    figure_add(&sum->totals.fail_rate, FIGURE_RATE,
+               (struct figure){!minute.known, minute.failed.per_second});
+}
+
+/* Call it once for each topic, since it also adds the rates. */
 static void name_topic(struct figures *sum, struct slice topic)
 {
-    sum->rate += delivered_per_second(sum->broker, sum->group, topic);
-    sum->unreadable_queues += unreadable_queues(machine_topic_find(sum->broker->machine, topic));
+    add_rates(sum, topic);
+    sum->totals.unreadable_queues.value +=
+        (double)unreadable_queues(machine_topic_find(sum->broker->machine, topic));
     if (!topic_is_retry(topic) && sum->topics++ < TOPICS_SHOWN_MAX) {
         json_text(sum->json, topic);
     }
 }
 
-/* Adds up the topics in which the group has offsets, and with `names` also writes their names. */
-static void add_topics(struct figures *sum, const struct topics_read *topics, bool names)
+/* Adds up the topics in which the group has offsets, and names those that it has not subscribed to.
+ */
+static void add_topics(struct figures *sum, const struct topics_read *topics)
 {
     struct slice name;
     for (size_t at = 0; at < topics->names.size; at += sizeof name) {
         memcpy(&name, topics->names.data + at, sizeof name);
         const struct topic *topic = machine_topic_find(sum->broker->machine, name);
-        if (topic == NULL || delivered_topic_left(sum->broker, sum->group, name)) {
+        if (topic == NULL) {
             continue;
         }
-        if (names) {
+        const struct group_account account = group_account_open(sum->broker, sum->group, topic);
+        if (account.way == WAY_NONE) {
+            continue;
+        }
+        if (account.members == NULL || client_group_subscription(account.members, name) == NULL) {
             name_topic(sum, name);
         }
         for (int32_t id = 0, count = topic_readable_count(topic); id < count; id++) {
-            add_queue(sum, &topic->queues[id]);
+            add_queue(sum, &account, &topic->queues[id]);
         }
     }
 }
@@ -185,7 +187,7 @@ static size_t count_client_ids(const struct client_group *members)
     return count;
 }
 
-static void put_failures(const struct figures *sum)
+static void add_failures(struct figures *sum)
 {
     const struct machine *machine = sum->broker->machine;
     struct name name;
@@ -194,9 +196,8 @@ static void put_failures(const struct figures *sum)
     const struct topic *dead = topic_dead_letter_of(sum->group, &name)
                                    ? machine_topic_find(machine, name_slice(&name))
                                    : NULL;
-    json_member_int(sum->json, "retriesWaiting",
-                    sum->retries + (retry == NULL ? 0 : (int64_t)topic_delayed_count(retry)));
-    json_member_int(sum->json, "deadLetters", dead == NULL ? 0 : unresolved_letters(machine, dead));
+    sum->totals.retries.value += retry == NULL ? 0 : (double)topic_delayed_count(retry);
+    sum->totals.dead_letters.value = dead == NULL ? 0 : (double)unresolved_letters(machine, dead);
 }
 
 size_t group_figures_put(struct broker *broker, struct group_topics_index *index,
@@ -219,20 +220,16 @@ size_t group_figures_put(struct broker *broker, struct group_topics_index *index
             name_topic(&sum, node->key);
         }
     }
-    // Broadcasting consumers keep their offsets themselves, so any stored here are stale.
-    if (topics != NULL && (members == NULL || members->message_model != MODEL_BROADCASTING)) {
-        add_topics(&sum, CONTAINER_OF(topics, struct topics_read, node),
-                   members == NULL || members->subscriptions.count == 0);
+    if (topics != NULL) {
+        add_topics(&sum, CONTAINER_OF(topics, struct topics_read, node));
     }
     json_end(json, ']');
-    json_member_int(json, "memberCount", (int64_t)member_count);
-    json_member_int(json, "queueCount", (int64_t)(sum.queues - sum.retry_queues));
-    json_member_int(json, "unreadableQueues", sum.unreadable_queues);
-    json_key(json, "consumeRate");
-    json_double(json, sum.rate);
-    if (sum.ages <= AGES_MAX) {
-        json_member_int(json, "lagMs", sum.lag_ms);
-    }
-    put_failures(&sum);
+    sum.totals.members.value = (double)member_count;
+    // Consumers that keep their offsets themselves do not say what they have finished.
+    sum.totals.finish_rate.unknown |= sum.totals.queues.value == 0 &&
+                                      sum.totals.finish_rate.value == 0 &&
+                                      sum.totals.consume_rate.value > 0;
+    add_failures(&sum);
+    consumer_figures_put(&sum.totals, json);
     return member_count + sum.queues + sum.deliveries + AGE_COST * (sum.ages + sum.topics);
 }

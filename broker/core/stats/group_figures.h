@@ -18,16 +18,10 @@ struct group_topics_index {
 
 void group_topics_index_close(struct group_topics_index *index);
 
-/* Writes members of an open object: topics, memberCount, queueCount (without retry queues),
- * unreadableQueues, consumeRate, retriesWaiting, deadLetters and, if it is known, lagMs. Returns
- * the work done, where looking at a queue counts as 1. */
+/* Writes `topics` and the figures of consumer_figures.h as members of an open object. Returns the
+ * work done, where looking at a queue counts as 1. */
 size_t group_figures_put(struct broker *broker, struct group_topics_index *index,
                          struct slice group, struct json_writer *json);
-
-/* The offset of the oldest retained message that the group has neither committed nor acknowledged.
- */
-int64_t group_oldest_unread(const struct broker *broker, struct slice group,
-                            const struct queue *queue);
 
 /* Gets the age of a retained message. False if its index entry cannot be read now. */
 WARN_UNUSED bool queued_age_ms(struct broker *broker, const struct queue *queue, int64_t offset,

@@ -1,8 +1,9 @@
 #include "broker/core/stats/meters.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/stats/group_account.h"
 #include "broker/machine/consumers/backlog.h"
-#include "broker/machine/consumers/unresolved_letters.h"
+#include "broker/machine/consumers/queue_work.h"
 #include "broker/machine/runs/queue_history.h"
 #include "common/remoting/names.h"
 
@@ -72,11 +73,34 @@ void meters_count_delivered(struct meters *meters, struct slice group, struct sl
     }
 }
 
-static void add_lag(void *context, struct slice group, struct slice topic, uint64_t messages)
+void meters_count_outcome(struct meters *meters, struct slice group, struct slice topic,
+                          enum metered_outcome outcome, uint64_t messages)
 {
-    struct meters *meters = context;
     if (!is_tool(group)) {
-        *series_values(&meters->tables[METER_LAG], group, topic) += messages;
+        series_values(&meters->tables[METER_OUT], group, topic)[outcome] += messages;
+    }
+}
+
+struct lag_scan {
+    struct series *table;
+    const struct broker *broker;
+};
+
+static void add_lag(void *context, struct slice group, struct slice name, uint64_t messages)
+{
+    const struct lag_scan *scan = context;
+    uint64_t *values = is_tool(group) ? NULL : series_values(scan->table, group, name);
+    if (values == NULL || messages == 0 || group_has_left(scan->broker, group, name)) {
+        return;
+    }
+    const struct topic *topic = machine_topic_find(scan->broker->machine, name);
+    const struct group_account account = group_account_open(scan->broker, group, topic);
+    int32_t count = topic_readable_count(topic);
+    for (int32_t id = 0; id < count; id++) {
+        const struct queue_account queue = queue_account_of(&account, &topic->queues[id]);
+        values[METERED_LAG] += queue.lag;
+        values[METERED_WAITING] += queue.lag - queue.in_flight;
+        values[METERED_IN_FLIGHT] += queue.in_flight;
     }
 }
 
@@ -115,7 +139,7 @@ static enum status scan_topics(struct meters *meters, const struct machine *mach
         add_usage(meters, topic);
         if (topic_is_dead_letter(name)) {
             *series_values(&meters->tables[METER_DEAD_LETTERS], topic_group(name), unnamed) +=
-                (uint64_t)unresolved_letters(machine, topic);
+                unresolved_letters(machine, topic);
         }
     }
     return STATUS_OK;
@@ -151,8 +175,8 @@ bool meters_scan(struct meters *meters, const struct broker *broker)
     }
     enum status status = STATUS_OK;
     if (meters->phase == SCAN_OFFSETS) {
-        status =
-            machine_backlog_scan(broker->machine, &meters->cursor, STEP_QUEUES, add_lag, meters);
+        status = machine_backlog_scan(broker->machine, &meters->cursor, STEP_QUEUES, add_lag,
+                                      &(struct lag_scan){&meters->tables[METER_LAG], broker});
     }
     if (status == STATUS_OK) {
         meters->phase = SCAN_TOPICS;

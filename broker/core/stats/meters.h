@@ -11,7 +11,7 @@ struct broker;
 
 enum meter {
     METER_IN,            /* Stored messages and bytes, by topic and enum metered_type. */
-    METER_OUT,           /* Delivered messages and bytes, by consumer group and topic. */
+    METER_OUT,           /* Deliveries and their outcomes, by consumer group and topic. */
     METER_DEAD_LETTERED, /* Messages moved to a dead-letter topic, by consumer group. */
     /* Requests that quotas delayed or rejected. A row's group holds the quota's scope, and its
      * topic holds the quota's name. */
@@ -27,6 +27,9 @@ enum meter {
 enum metered_type { METERED_NORMAL, METERED_TRANSACTION, METERED_DELAY, METERED_TYPES };
 enum metered_place { METERED_LOG, METERED_STORE, METERED_ARCHIVE, METERED_PLACES };
 enum { METERED_MESSAGES, METERED_BYTES, METERED_PAIR };
+/* The further values in a METER_OUT row, and those in a METER_LAG row. */
+enum metered_outcome { METERED_FINISHED = METERED_PAIR, METERED_FAILED };
+enum { METERED_LAG, METERED_WAITING, METERED_IN_FLIGHT };
 /* The indexes of the values in a METER_QUOTA row. */
 enum { METERED_DELAYED, METERED_DELAY_MS, METERED_REJECTED };
 
@@ -49,6 +52,9 @@ void meters_count_stored(struct meters *meters, const struct operation *operatio
 
 void meters_count_delivered(struct meters *meters, struct slice group, struct slice topic,
                             uint64_t messages, uint64_t bytes);
+
+void meters_count_outcome(struct meters *meters, struct slice group, struct slice topic,
+                          enum metered_outcome outcome, uint64_t messages);
 
 /* Do a bounded step of computing the gauges. True: they are complete until the next call. */
 bool meters_scan(struct meters *meters, const struct broker *broker);

@@ -2,9 +2,9 @@
  * Source: AdminBrokerProcessor. */
 #include "broker/core/broker.h"
 #include "broker/core/stats/delivered.h"
+#include "broker/core/stats/group_account.h"
 #include "broker/core/stats/processors.h"
 #include "broker/core/stats/runtime_load.h"
-#include "broker/machine/consumers/pops.h"
 #include "broker/machine/consumers/readers.h"
 #include "broker/machine/runs/queue_history.h"
 #include "common/base/config.h"
@@ -92,6 +92,7 @@ static void add_topic(struct consumed *consumed, const struct topic *topic)
 {
     struct broker *broker = consumed->broker;
     struct slice name = name_slice(&topic->name);
+    const struct group_account group = group_account_open(broker, consumed->group, topic);
     consumed->per_second += delivered_per_second(broker, consumed->group, name);
     for (int32_t id = 0, count = topic_readable_count(topic); id < count; id++) {
         const struct queue *queue = machine_queue_find(broker->machine, name, id);
@@ -103,17 +104,15 @@ static void add_topic(struct consumed *consumed, const struct topic *topic)
             consumed->entries =
                 mem_realloc(consumed->entries, consumed->capacity * sizeof *consumed->entries);
         }
-        int64_t offset = 0;
-        machine_offset_find(broker->machine, consumed->group, name, id, &offset);
-        offset = offset > queue->offset_first ? offset : queue->offset_first; // Deleted is no lag.
-        int64_t pulled = traffic_pull_offset(&broker->traffic, consumed->group, queue);
+        const struct queue_account account = queue_account_of(&group, queue);
+        int64_t offset =
+            account.work.offset > account.work.next ? account.work.offset : account.work.next;
         // What was popped and is not acknowledged is not consumed: tools see it as in flight.
-        uint32_t popped = machine_popped_count(broker->machine, consumed->group, name, id);
         consumed->entries[consumed->count++] = (struct consume_stats_entry){
             .queue = queue_name_of(broker, queue),
             .broker_offset = queue->offset_next,
-            .consumer_offset = offset - popped,
-            .pull_offset = pulled > offset ? pulled : offset,
+            .consumer_offset = offset - (int64_t)account.work.popped,
+            .pull_offset = account.pulled > offset ? account.pulled : offset,
             .consumed_ms = store_time_of(broker, queue, offset - 1),
         };
     }
@@ -131,7 +130,7 @@ static void visit_offset(void *context, struct slice group, struct slice topic, 
     }
     consumed->last = topic;
     const struct topic *found = machine_topic_find(consumed->broker->machine, topic);
-    if (found != NULL && !delivered_topic_left(consumed->broker, group, topic)) {
+    if (found != NULL && !group_has_left(consumed->broker, group, topic)) {
         add_topic(consumed, found);
     }
 }
@@ -172,7 +171,7 @@ enum status process_consume_stats(struct broker *broker, struct request *request
     } else if (command_find(request->command, "topic", &consumed.topic) &&
                consumed.topic.size > 0) {
         topic = machine_topic_find(broker->machine, consumed.topic);
-        if (topic != NULL && !delivered_topic_left(broker, consumed.group, consumed.topic)) {
+        if (topic != NULL && !group_has_left(broker, consumed.group, consumed.topic)) {
             add_topic(&consumed, topic); // Also what the group has yet to begin with.
         }
     } else {
@@ -262,7 +261,7 @@ static void put_group_stats(struct broker *broker, struct json_writer *json,
     for (size_t i = 0; i < topics->count; i++) {
         const struct topic *topic = machine_topic_find(broker->machine, topics->topics[i]);
         if (topic != NULL && (topic->order || !ordered) &&
-            !delivered_topic_left(broker, topics->group, topics->topics[i])) {
+            !group_has_left(broker, topics->group, topics->topics[i])) {
             add_topic(&consumed, topic);
         }
     }

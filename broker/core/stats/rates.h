@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 enum {
-    RATES_MAX = 20480, /* Keys; one more is not counted. Some 700 bytes each. */
+    RATES_MAX = 32768, /* Keys; one more is not counted. Some 700 bytes each. */
     RATE_KEY_MAX = 511,
 };
 
@@ -27,6 +27,8 @@ enum rate_kind {
     RATE_PULLS_FOUND, /* Key: cluster; not RocketMQ's names from here on. */
     RATE_PULLS_MISSED,
     RATE_TOPIC_GET_NUMS, /* Key: topic */
+    RATE_GROUP_FINISHED, /* Key: topic@group */
+    RATE_GROUP_FAILED,
 };
 
 struct rates {

@@ -114,12 +114,17 @@ struct queue_progress *traffic_progress(struct traffic *traffic, struct slice gr
     return &entry->progress;
 }
 
+struct queue_progress traffic_progress_find(const struct traffic *traffic, struct slice group,
+                                            const struct queue *queue)
+{
+    const struct entry *entry = find(traffic, key_of(group, queue));
+    return entry == NULL ? (struct queue_progress){0} : entry->progress;
+}
+
 int64_t traffic_pull_offset(const struct traffic *traffic, struct slice group,
                             const struct queue *queue)
 {
-    const struct entry *entry = find(traffic, key_of(group, queue));
-    int64_t offset = entry == NULL ? 0 : entry->progress.pulled;
-    return i64_min(offset, queue->offset_next);
+    return i64_min(traffic_progress_find(traffic, group, queue).pulled, queue->offset_next);
 }
 
 void queue_owner_note(struct traffic *traffic, struct slice group, const struct queue *queue,

@@ -37,12 +37,22 @@ uint64_t traffic_put_percentile(struct traffic *traffic, uint64_t now_ms, unsign
 /* What a consumer group last did with a queue at this replica. */
 struct queue_progress {
     int64_t pulled; /* The offset at which the consumer group's last pull ended. */
+    /* So many messages in [given_first, given_end) were pulled, and are not yet committed. */
+    uint64_t given;
+    int64_t given_first;
+    int64_t given_end;
+    uint64_t sent_back; /* In queue 0, for all queues: sent back, and not yet committed. */
+    bool filtered;      /* The last pull had a filter. */
 };
 
 /* Returns a consumer group's progress in a queue, zeroed if it is new. The pointer is valid until
  * the next call, which may evict the oldest entry. */
 struct queue_progress *traffic_progress(struct traffic *traffic, struct slice group,
                                         const struct queue *queue);
+
+/* Returns a copy; zeroed if nothing is known. */
+struct queue_progress traffic_progress_find(const struct traffic *traffic, struct slice group,
+                                            const struct queue *queue);
 
 /* Returns how far a consumer group has pulled, but at most the end of the queue; 0 if unknown. */
 int64_t traffic_pull_offset(const struct traffic *traffic, struct slice group,

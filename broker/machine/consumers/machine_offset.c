@@ -3,6 +3,7 @@
  * offset_rule.h decides what a commit or a reset does to them. */
 #include "broker/machine/consumers/backlog.h"
 #include "broker/machine/consumers/offset_row.h"
+#include "broker/machine/consumers/queue_work.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/items/topic_lists.h"
@@ -111,6 +112,7 @@ static enum status commit_apply(struct machine *machine, const struct operation 
         state.end = OFFSET_MAX;
     }
     uint64_t index = machine_has(machine, CAPABILITY_LASTING_RESETS) ? machine->entry_index : 0;
+    int64_t former = state.offset;
     enum offset_verdict verdict = offset_rule(&state, &told, machine->meta.clock_ms, index);
     if (verdict <= OFFSET_KEPT ||
         (operation->type == OPERATION_PROGRESS && verdict != OFFSET_RAISED)) {
@@ -124,6 +126,10 @@ static enum status commit_apply(struct machine *machine, const struct operation 
         offset_row_lower_soft(row, commit->queue_id, 0);
     }
     row_put(machine, row, commit->queue_id, &state);
+    if (!commit->reset && state.offset > former && machine->events.on_committed != NULL) {
+        machine->events.on_committed(machine->events.context, commit->group, queue, former,
+                                     state.offset);
+    }
     if (verdict == OFFSET_MOVED) {
         STATE_RAISE(offset_reset, machine, commit->group, commit->topic, commit->queue_id);
         queue_report(machine, queue);
@@ -410,14 +416,6 @@ struct offset_row *offset_row_find(const struct machine *machine, struct slice g
     return row_find(machine, group, topic);
 }
 
-uint64_t offset_row_unread(const struct machine *machine, const struct offset_row *row,
-                           const struct queue *queue)
-{
-    int64_t offset = offset_row_shown(machine, row, queue->id);
-    offset = offset > queue->offset_first ? offset : queue->offset_first;
-    return offset < queue->offset_next ? (uint64_t)(queue->offset_next - offset) : 0;
-}
-
 enum status offsets_scan(const struct machine *machine, struct buf *cursor, size_t budget,
                          offset_row_visit *visit, void *context)
 {
@@ -485,14 +483,9 @@ static size_t visit_backlog(void *context, const struct offset_row *row, struct 
     if (topic == NULL) {
         return ROW_COST;
     }
-    uint64_t messages = 0;
-    bool pops = machine_popped_total(visitor->machine) > 0;
-    int32_t readable = topic_readable_count(topic);
-    for (int32_t id = 0; id < readable; id++) {
-        messages += offset_row_unread(visitor->machine, row, &topic->queues[id]);
-        messages += pops ? machine_popped_count(visitor->machine, group, name, id) : 0;
-    }
-    visitor->visit(visitor->context, group, name, messages);
+    const struct group_work work = group_work_of_row(visitor->machine, row, topic);
+    visitor->visit(visitor->context, group, name,
+                   group_work_lag(&work, topic, (uint32_t)topic_readable_count(topic)));
     return ROW_COST + topic->queue_count;
 }
 

@@ -212,6 +212,7 @@ void apply_ack(struct machine *machine, const struct operation *operation,
                struct operation_result *result)
 {
     const struct operation_ack *ack = &operation->ack;
+    uint64_t finished = 0;
     result->status = ack->count == 0 ? STATUS_OK : STATUS_NOT_FOUND;
     for (uint32_t i = 0; i < ack->count; i++) {
         const struct delivery *delivery = &ack->deliveries[i];
@@ -222,6 +223,7 @@ void apply_ack(struct machine *machine, const struct operation *operation,
         if (is_last_delivery(popped, delivery)) {
             popped_remove(machine, popped);
             result->status = STATUS_OK;
+            finished++;
         } else if (popped != NULL &&
                    (is_cut(popped) || is_released_in_history(machine, popped, delivery))) {
             losses_note(machine, &(struct work_owner){WORK_MESSAGES, ack->group, ack->topic},
@@ -230,6 +232,7 @@ void apply_ack(struct machine *machine, const struct operation *operation,
         }
     }
     losses_record_noted(machine);
+    acknowledged_report(machine, ack->group, ack->topic, finished);
 }
 
 void apply_invisible(struct machine *machine, const struct operation *operation,

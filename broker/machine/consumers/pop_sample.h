@@ -2,7 +2,8 @@
 #ifndef BROKER_MACHINE_CONSUMERS_POP_SAMPLE_H
 #define BROKER_MACHINE_CONSUMERS_POP_SAMPLE_H
 
-#include "broker/machine/machine.h"
+#include "broker/machine/consumers/pops.h"
+#include "broker/machine/consumers/queue_work.h"
 
 struct pop_sample {
     size_t examined;
@@ -11,7 +12,12 @@ struct pop_sample {
 };
 
 /* Examines up to `max` of the deliveries in memory, the earliest first. Reads no paged rows. */
-struct pop_sample machine_popped_sample(const struct machine *machine, struct slice group,
-                                        const struct queue *queue, size_t max);
+struct pop_sample pop_sample_take(const struct group_work *group, const struct queue *queue,
+                                  size_t max);
+
+/* Finds the earliest of those that its consumer has not put off beyond the log time `until_ms`. An
+ * ordered one counts in any case, since it blocks its queue. */
+bool pop_sample_current(const struct group_work *group, const struct queue *queue, size_t max,
+                        uint64_t until_ms, struct machine_popped *out);
 
 #endif

@@ -2,9 +2,9 @@
 
 #include "broker/machine/consumers/machine_popped.h"
 #include "broker/machine/consumers/offset_row.h"
+#include "broker/machine/consumers/queue_work.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/items/topic_lists.h"
-#include "common/base/min_max.h"
 #include "common/remoting/names.h"
 
 const char *work_kind_name(enum work_kind kind)
@@ -60,16 +60,9 @@ bool topic_reader_pops(const struct machine *machine, const struct topic_reader 
 
 uint64_t topic_reader_unfinished(const struct machine *machine, const struct topic_reader *reader)
 {
-    const struct work_owner *owner = &reader->owner;
-    bool pops = topic_reader_pops(machine, reader);
-    uint64_t count = 0;
-    for (uint32_t i = 0; i < reader->topic->queue_count; i++) {
-        const struct queue *queue = &reader->topic->queues[i];
-        int64_t offset = i64_max(topic_reader_offset(reader, queue), queue->offset_first);
-        count += (uint64_t)i64_max(0, queue->offset_next - offset);
-        count += pops ? machine_popped_count(machine, owner->group, owner->topic, queue->id) : 0;
-    }
-    return count;
+    struct group_work work = group_work_of_row(machine, reader->row, reader->topic);
+    work.logged = true;
+    return group_work_lag(&work, reader->topic, reader->topic->queue_count);
 }
 
 void topic_own_reader_visit(const struct machine *machine, const struct topic *topic,

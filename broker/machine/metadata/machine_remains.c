@@ -6,8 +6,8 @@
  * it counts the hidden messages at its end and notes how many became visible meanwhile. */
 #include "broker/machine/metadata/remains.h"
 
+#include "broker/machine/consumers/queue_work.h"
 #include "broker/machine/consumers/reader_items.h"
-#include "broker/machine/consumers/unresolved_letters.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/names.h"
 
@@ -80,16 +80,15 @@ static struct remains_lag lag_of(const struct step *step, const struct offset_ro
 {
     struct remains_lag lag = {.topic = topic->name};
     struct slice name = name_slice(&topic->name);
-    bool pops = row != NULL && !list_empty(&topic->pop_places);
+    const struct group_work reader = group_work_of_row(step->machine, row, topic);
     bool fits = name_set(&lag.group, group);
     ASSERT(fits);
     for (uint32_t id = (uint32_t)step->scan->first_queue; id < topic->queue_count; id++) {
-        uint64_t unread = offset_row_unread(step->machine, row, &topic->queues[id]);
-        uint64_t popped = pops ? machine_popped_count(step->machine, group, name, (int32_t)id) : 0;
-        lag.unread += unread;
-        lag.unacknowledged += popped;
+        const struct queue_work work = queue_work_of(&reader, &topic->queues[id]);
+        lag.unread += work.unread;
+        lag.unacknowledged += work.popped;
         if (slice_equals(name, name_slice(&step->scan->topic))) {
-            note_queue(step->scan, id, unread + popped);
+            note_queue(step->scan, id, work.unread + work.popped);
         }
     }
     return lag;
@@ -150,10 +149,11 @@ static void visit_topic(const struct step *step, const struct topic *topic)
     struct remains_scan *scan = step->scan;
     struct slice name = name_slice(&topic->name);
     if (topic_is_dead_letter(name)) {
+        const struct group_work letters = letters_work(step->machine, topic);
         for (uint32_t id = (uint32_t)scan->first_queue; id < topic->queue_count; id++) {
-            int64_t count = unresolved_letters_in(step->machine, topic, &topic->queues[id]);
-            scan->found.dead_letters += (uint64_t)count;
-            note_queue(scan, id, (uint64_t)count);
+            uint64_t count = queue_work_of(&letters, &topic->queues[id]).unread;
+            scan->found.dead_letters += count;
+            note_queue(scan, id, count);
         }
     } else if (!is_consumed(scan, topic) && !topic_is_system(name)) {
         const struct remains_lag lag = lag_of(step, NULL, topic_group(name), topic);

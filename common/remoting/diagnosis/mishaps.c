@@ -42,6 +42,21 @@ static void note_client(struct mishap *mishap, struct host host, uint64_t now_ms
     }
 }
 
+static uint64_t hash_of(const struct mishap_event *event)
+{
+    const uint64_t parts[] = {map_hash(slice_text(event->key)),
+                              event->name.size == 0 ? 0 : map_hash(event->name),
+                              event->detail.size == 0 ? 0 : map_hash(event->detail)};
+    return map_hash(slice_of(parts, sizeof parts));
+}
+
+const struct mishap *mishaps_find(const struct mishaps *mishaps, const struct mishap_event *event)
+{
+    uint64_t hash = hash_of(event);
+    struct map_node *node = map_find(&mishaps->kinds[event->kind], slice_of(&hash, sizeof hash));
+    return node == NULL ? NULL : CONTAINER_OF(node, struct mishap, node);
+}
+
 struct mishap *mishaps_note(struct mishaps *mishaps, const struct mishap_event *event,
                             uint64_t now_ms, uint64_t memory_ms)
 {
@@ -50,9 +65,7 @@ struct mishap *mishaps_note(struct mishaps *mishaps, const struct mishap_event *
     if (!name_set(&fresh.name, event->name) || !name_set(&fresh.detail, event->detail)) {
         return NULL;
     }
-    const uint64_t parts[] = {map_hash(slice_text(event->key)), map_hash(name_slice(&fresh.name)),
-                              map_hash(name_slice(&fresh.detail))};
-    fresh.hash = map_hash(slice_of(parts, sizeof parts));
+    fresh.hash = hash_of(event);
     struct map_node *node = map_find(map, slice_of(&fresh.hash, sizeof fresh.hash));
     if (node != NULL) {
         map_remove(map, node);

@@ -61,6 +61,9 @@ void mishaps_close(struct mishaps *mishaps);
 struct mishap *mishaps_note(struct mishaps *mishaps, const struct mishap_event *event,
                             uint64_t now_ms, uint64_t memory_ms);
 
+/* Returns the mishap to which the event would belong, or NULL. */
+const struct mishap *mishaps_find(const struct mishaps *mishaps, const struct mishap_event *event);
+
 /* Opens an observation for the mishap, with its `count` and the `clients` seen since `since_ms`.
  * False if the mishap has not happened since then, or the report is full. */
 WARN_UNUSED bool mishap_begin(const struct mishap *mishap, struct observations *report,

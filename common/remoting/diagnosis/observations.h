@@ -11,8 +11,9 @@
 /* With this field, STATUS and GET_NAMESRV_CONFIG return a report. Older servers ignore it. */
 #define FIELD_APPLICATIONS "applications"
 
-/* X(name, word on the wire). The last three kinds are not mistakes, but are needed to judge the
- * others. */
+/* X(name, word on the wire). AWAY, WAITING and HELD are the early forms of OFFLINE, UNCONSUMED and
+ * STUCK, which a correct application can cause. The last three kinds are not mistakes, but are
+ * needed to judge the others. */
 #define OBSERVATION_TABLE(X)                                                                       \
     X(CLIENT_ID_SHARED, "client-id-shared")                                                        \
     X(SUBSCRIPTIONS_DIFFER, "subscriptions-differ")                                                \
@@ -49,6 +50,10 @@
     X(CHECKER_PREMATURE, "checker-premature")                                                      \
     X(UNFINISHED_AT_RISK, "unfinished-at-risk")                                                    \
     X(UNFINISHED_LOST, "unfinished-lost")                                                          \
+    X(CONSUMERS_CRASH, "consumers-crash")                                                          \
+    X(CONSUMERS_AWAY, "consumers-away")                                                            \
+    X(QUEUE_WAITING, "queue-waiting")                                                              \
+    X(QUEUE_HELD, "queue-held")                                                                    \
     X(FEW_QUEUES, "few-queues")                                                                    \
     X(NO_MATCH, "no-match")                                                                        \
     X(CATCHING_UP, "catching-up")

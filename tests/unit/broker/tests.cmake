@@ -120,6 +120,7 @@ raftmq_unit_test(broker/core/metadata/retention SOURCES ${HARNESS} LINK raftmq_c
 raftmq_unit_test(broker/core/metadata/queue_drains SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/manage/withdrawals SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/observe/observe SOURCES ${HALVES} LINK raftmq_core)
+raftmq_unit_test(broker/core/observe/group_account SOURCES ${HARNESS} LINK raftmq_core PkgConfig::JANSSON)
 raftmq_unit_test(broker/core/metadata/relocation SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/read/store_reads SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/read/read_index SOURCES ${HARNESS} LINK raftmq_core)

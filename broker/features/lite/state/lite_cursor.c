@@ -167,6 +167,8 @@ static enum status cursor_settle(struct machine *machine, const struct operation
     }
     if (settle->action == LITE_SETTLE_ACK || settle->action == LITE_SETTLE_BURY) {
         acknowledge(&cursor, at, settle->action == LITE_SETTLE_ACK);
+        acknowledged_report(machine, settle->group, settle->topic,
+                            settle->action == LITE_SETTLE_ACK);
     } else if (settle->action != LITE_SETTLE_RENEW || slot->state == LITE_SLOT_HELD) {
         slot->due_ms = machine->meta.clock_ms + settle->duration_ms;
         slot->state = settle->action == LITE_SETTLE_SUSPEND ? LITE_SLOT_SUSPENDED : LITE_SLOT_HELD;
@@ -203,6 +205,10 @@ static enum status cursor_seek(struct machine *machine, const struct operation *
     uint64_t index = machine_has(machine, CAPABILITY_LASTING_RESETS) ? machine->entry_index : 0;
     if (offset_rule(&state, &told, 0, index) == OFFSET_IGNORED) {
         return STATUS_OK;
+    }
+    if (seek->action == LITE_SEEK_COMMIT && state.offset > cursor.offset) {
+        acknowledged_report(machine, seek->group, seek->topic,
+                            (uint64_t)(state.offset - cursor.offset));
     }
     cursor =
         (struct lite_cursor){.moved = state.held, .reset = state.reset, .offset = state.offset};

@@ -80,8 +80,8 @@ static void thousands_of_groups_give_a_bounded_report(void **state)
     harness_advance(harness, DELAY_MS - 1000);
     assert_int_equal(reported("\"kind\""), 0);
     harness_advance(harness, 10000);
-    assert_int_equal(reported("\"kind\":\"consumers-offline\""), OBSERVATIONS_PER_KIND_MAX);
-    assert_int_equal(reported("\"truncated\":[\"consumers-offline\"]"), 1);
+    assert_int_equal(reported("\"kind\":\"consumers-away\""), OBSERVATIONS_PER_KIND_MAX);
+    assert_int_equal(reported("\"truncated\":[\"consumers-away\"]"), 1);
 }
 
 static void a_rolling_restart_is_no_churn_but_a_crash_loop_is(void **state)
