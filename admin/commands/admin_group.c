@@ -26,7 +26,8 @@ static const struct column queue_columns[] = {{"TOPIC", "topic"},
                                               {"LAST CONSUMED", "consumedTime"},
                                               {"OLDEST UNREAD", "lagAge"},
                                               {"OWNER", "owner"},
-                                              {"KEPT UNTIL", "keptUntil"}};
+                                              {"KEPT UNTIL", "keptUntil"},
+                                              {"IN FLIGHT", "inFlight"}};
 
 static const struct column member_columns[] = {
     {"CLIENT", "clientId"},   {"ADDRESS", "clientAddr"},
@@ -364,8 +365,9 @@ const struct cli_command group_commands[] = {
         .arguments = "",
         .summary = "List consumer groups with their state and lag, the worst first",
         .notes = "STATE sums up the group's findings, which `group describe` shows. RATE is the\n"
-                 "messages delivered per second. RETRYING counts failed messages that wait for\n"
-                 "another attempt, and DEAD the unresolved dead letters.\n"
+                 "messages delivered per second, and FINISHED those committed or acknowledged.\n"
+                 "RETRYING counts failed messages that wait for another attempt, and DEAD the\n"
+                 "unresolved dead letters.\n"
                  "JSON has a row per consumer group and broker group, sorted by name.\n",
         .flags = group_list_flags,
         .options_size = sizeof(struct group_list_options),

@@ -60,6 +60,18 @@ static const enum finding_code codes[OBSERVATION_KINDS] = {
 };
 #undef SAME
 
+/* Kinds that are judged together with another. */
+static const struct variant {
+    enum observation_kind kind;
+    enum observation_kind main;
+    bool tentative;
+} variants[] = {
+    {OBSERVED_CONSUMERS_CRASH, OBSERVED_CONSUMERS_CHURN, false},
+    {OBSERVED_CONSUMERS_AWAY, OBSERVED_CONSUMERS_OFFLINE, true},
+    {OBSERVED_QUEUE_WAITING, OBSERVED_QUEUE_UNCONSUMED, true},
+    {OBSERVED_QUEUE_HELD, OBSERVED_QUEUE_STUCK, true},
+};
+
 struct judge {
     const struct application_facts *facts;
     bool complete;
@@ -169,6 +181,13 @@ static void gather(struct judge *judge, const json_t *report)
         }
         json_t *evidence = json_deep_copy(observation);
         json_object_del(evidence, "kind");
+        for (size_t v = 0; v < OUTPUT_COUNT(variants); v++) {
+            if (variants[v].kind == kind) {
+                kind = variants[v].main;
+                json_object_set_new(evidence, FINDING_TENTATIVE,
+                                    json_boolean(variants[v].tentative));
+            }
+        }
         if (json_object_get(report, "broker") != NULL && kind != OBSERVED_TOPIC_MISSING) {
             json_object_set_new(evidence, "brokers",
                                 json_pack("[O]", json_object_get(report, "broker")));
@@ -247,6 +266,16 @@ static bool may_be_slow(const struct judge *judge, const char *group)
            json_object_get(judge->subjects[OBSERVED_CATCHING_UP], group) != NULL;
 }
 
+/* One broker group's certainty suffices, since a new leader in another starts its clocks anew. */
+static bool is_tentative(const json_t *observations)
+{
+    bool all = true;
+    for (size_t i = 0; i < json_array_size(observations); i++) {
+        all &= json_is_true(json_object_get(json_array_get(observations, i), FINDING_TENTATIVE));
+    }
+    return all;
+}
+
 static bool holds(const struct judge *judge, enum observation_kind kind, const char *subject,
                   const json_t *observations, const json_t *totals)
 {
@@ -257,6 +286,11 @@ static bool holds(const struct judge *judge, enum observation_kind kind, const c
     case OBSERVED_QUEUE_STUCK:
         return !may_be_slow(judge, subject);
     case OBSERVED_QUEUE_UNCONSUMED:
+        // A consumer that fetches when it is ready takes nothing more while it is busy.
+        if (is_tentative(observations)) {
+            return !may_be_slow(judge, subject) &&
+                   json_object_get(judge->subjects[OBSERVED_QUEUE_STUCK], subject) == NULL;
+        }
         return !json_is_true(json_object_get(first, "pops")) || !may_be_slow(judge, subject);
     case OBSERVED_CONSUMER_LAG:
         return json_member_number(totals, "messages") >= LAG_MIN;
@@ -282,12 +316,13 @@ static bool holds(const struct judge *judge, enum observation_kind kind, const c
 static void conclude(const struct judge *judge, enum observation_kind kind, json_t *subjects,
                      enum finding_code code, json_t *findings)
 {
-    size_t count = 0;
+    size_t counts[2] = {0}; // Notes have a limit of their own, so that they hide no warning.
     const char *subject;
     json_t *observations;
     json_object_foreach(subjects, subject, observations)
     {
         json_t *totals = totals_of(kind, observations);
+        bool tentative = is_tentative(observations);
         if (kind == OBSERVED_PRODUCER_GROUP_SHARED) {
             // Scripts of release 0.5 read the strength of the evidence under this name.
             json_object_set(totals, "samples", json_object_get(totals, "count"));
@@ -295,12 +330,15 @@ static void conclude(const struct judge *judge, enum observation_kind kind, json
         json_t *hosts = json_object();
         bool hot = kind == OBSERVED_CONSUMER_LAG && json_array_size(observations) == 1 &&
                    json_object_get(json_array_get(observations, 0), "queue") != NULL;
-        bool added =
-            holds(judge, kind, subject, observations, totals) && count++ < APPLICATION_SUBJECTS_MAX;
+        bool added = holds(judge, kind, subject, observations, totals) &&
+                     counts[tentative]++ < APPLICATION_SUBJECTS_MAX;
         for (size_t i = 0; added && i < json_array_size(observations); i++) {
             json_t *evidence = json_array_get(observations, i);
             json_object_update(evidence, totals);
             drop_repeated_clients(json_object_get(evidence, "clients"), hosts);
+            if (!tentative) {
+                json_object_del(evidence, FINDING_TENTATIVE);
+            }
             if (!hot) {
                 json_object_del(evidence, "queue");
             }

@@ -7,34 +7,36 @@
 // clang-format off
 #define APPLICATION_FINDINGS(X)                                                                    \
     X(CLIENT_ID_SHARED, "client-id-shared", WARNING, "application",                                \
-      "several consumers of group {group} have the client id {clientIds}, so they take the "       \
+      "several consumers of group {group} have the client id {clientIds}, so they can take the "   \
       "same queues and handle each message more than once[; clients: {clients}]",                  \
       "Give each process its own instance name, or leave it unset.")                               \
     X(SUBSCRIPTIONS_DIFFER, "subscriptions-differ", WARNING, "application",                        \
       "the consumers of group {group} subscribe differently[ ({subscriptions})], so messages "     \
-      "are skipped or left waiting[; clients: {clients}]",                                         \
+      "can be skipped or left waiting[; clients: {clients}]",                                      \
       "Give all consumers of a group the same topics and filters, or use one group for each "      \
       "subscription.")                                                                             \
     X(CONSUME_MODES_DIFFER, "consume-modes-differ", WARNING, "application",                        \
-      "the consumers of group {group} mix the modes {modes}, so some queues are consumed "         \
-      "twice or not at all[; clients: {clients}]",                                                 \
+      "the consumers of group {group} mix the modes {modes}, so queues can be consumed twice or"   \
+      " not at all[; clients: {clients}]",                                                         \
       "Use one group for each mode. gRPC consumers always pop.")                                   \
     X(ORDERING_DIFFERS, "ordering-differs", WARNING, "application",                                \
-      "in group {group}, {orderly} consumes {topics} in order, but {clients} does not",            \
+      "in group {group}, {orderly} locks queues of {topics} to consume in order, but {clients} "   \
+      "reads without a lock",                                                                      \
       "Use the same kind of listener in all consumers of the group.")                              \
     X(FIFO_UNORDERED, "fifo-unordered", WARNING, "application",                                    \
       "gRPC consumers of group {group} read the FIFO topic {topics}, but the group is not "        \
       "orderly, so messages with the same key can overtake each other[; clients: {clients}]",      \
       "Run `raftmq group create {group} --orderly`, and then restart its push consumers.")         \
     X(CONSUMERS_CHURN, "consumers-churn", WARNING, "application",                                  \
-      "consumers have recently joined group {group} {count} times, and each time its queues "      \
-      "are divided anew[; clients: {clients}]",                                                    \
+      "consumers have recently joined group {group} {count} times[, and {crashes} in a row soon"   \
+      " disconnected without shutting down][; clients: {clients}]",                                \
       "Look for a crash loop, or for code that creates a consumer for each task.")                 \
     X(CONSUMERS_OFFLINE, "consumers-offline", WARNING, "application",                              \
       "group {group} has a backlog of at least {messages} on {topics}, and no consumer "           \
-      "connected to {brokers}",                                                                    \
-      "Start its consumers. If they run, check their credentials and their network. Only if the "  \
-      "group is no longer used, run `raftmq group delete {group}`.")                               \
+      "connected to {brokers}[ for at least {stillMs}]",                                           \
+      "[That is normal for a job between its runs. {tentative}]If its consumers should be "        \
+      "running, start them, or check their credentials and their network. Only if the group is "   \
+      "no longer used, run `raftmq group delete {group}`.")                                        \
     X(CONSUMERS_IDLE, "consumers-idle", NOTE, "application",                                       \
       "group {group} has {consumers} consumers, but topic {topic} has a queue count of "           \
       "{queueCount}, so some of them get none of its messages[; clients: {clients}]",              \
@@ -42,24 +44,26 @@
     X(QUEUE_UNCONSUMED, "queue-unconsumed", WARNING, "application",                                \
       "group {group} is connected, but no consumer has read {queues} for {stillMs}; backlog: "     \
       "{messages}[; clients: {clients}]",                                                          \
-      "Check that the topic is readable, that all consumers use the same allocation strategy "     \
-      "and nameservers, and that none of them hangs.")                                             \
+      "[That is normal for a consumer that pauses between batches. {tentative}]Check that the "    \
+      "topic is readable, that all consumers use the same allocation strategy and nameservers, "   \
+      "and that none of them hangs.")                                                              \
     X(QUEUE_STUCK, "queue-stuck", WARNING, "application",                                          \
       "group {group} has not got past one message in {queues} for {stillMs}; backlog: "            \
       "{messages}[; clients: {clients}]",                                                          \
-      "Look for a listener that hangs or keeps failing, with a thread dump and the consumer's "    \
-      "log. The number after @ is the message's offset.")                                          \
+      "[That is normal if a message takes so long, or the application commits rarely. "            \
+      "{tentative}]Look for a listener that hangs or keeps failing, with a thread dump and the "   \
+      "consumer's log. The number after @ is the message's offset.")                               \
     X(QUEUE_HOT, "queue-hot", NOTE, "application",                                                 \
-      "group {group} is {messages} messages behind, because {queue} gets most of the topic's "     \
-      "messages[; clients: {clients}]",                                                            \
+      "group {group} is {messages} messages behind, and {queue} has most of the topic's "          \
+      "messages in its broker group[; clients: {clients}]",                                        \
       "Choose a sharding key with more values. More consumers do not help one queue.")             \
     X(CONSUMER_LAG, "consumer-lag", NOTE, "application",                                           \
-      "group {group} does not keep up with {topics}, and is {messages} messages behind[; "         \
-      "clients: {clients}]",                                                                       \
-      "Add consumers or threads, or make the listener faster. `raftmq group describe {group}` "    \
-      "shows each queue.")                                                                         \
+      "group {group} has had a backlog on {topics} for a while, and is {messages} messages "       \
+      "behind[; clients: {clients}]",                                                              \
+      "If it does not catch up, add consumers or threads, or make the listener faster. `raftmq "   \
+      "group describe {group}` shows each queue.")                                                 \
     X(MESSAGES_MISSED, "messages-missed", WARNING, "application",                                  \
-      "messages of {topics} were deleted before group {group} consumed them; missed: "             \
+      "messages of {topics} were deleted before group {group} committed them; missed: "            \
       "{messages}[; clients: {clients}]",                                                          \
       "Start its consumers, or delete the group if it is no longer used. Keep messages for "       \
       "longer than a consumer may be away.")                                                       \
@@ -70,8 +74,8 @@
       "consumers can skip messages. Otherwise the application has set a wrong offset, and this "   \
       "finding ends an hour after it last did.")                                                   \
     X(RETRY_STORM, "retry-storm", WARNING, "application",                                          \
-      "the consumers of group {group} fail on most messages of {topics}: {count} were sent "       \
-      "back in the last minute[; clients: {clients}]",                                             \
+      "the consumers of group {group} fail on most deliveries from {topics}: {count} were sent "   \
+      "back or not acknowledged in the last minute[; clients: {clients}]",                         \
       "Look for the error in their logs before the messages become dead letters.")                 \
     X(DEAD_LETTERS, "dead-letters", WARNING, "application",                                        \
       "group {group} has dead letters; unresolved: up to {count}",                                 \
@@ -80,8 +84,8 @@
     X(FILTER_MATCHES_NOTHING, "filter-matches-nothing", NOTE, "application",                       \
       "the filter `{filter}` of group {group} has matched none of the last {messages} "            \
       "messages of topic {topic}[; clients: {clients}]",                                           \
-      "Compare it with the tags and properties that producers set. Tags are case-sensitive, "      \
-      "and are separated by ||.")                                                                  \
+      "Unless such messages are rare, compare it with the tags and properties that producers "     \
+      "set. Tags are case-sensitive, and are separated by ||.")                                    \
     X(FILTER_INVALID, "filter-invalid", WARNING, "application",                                    \
       "the filter of group {group} on {topics} is not valid, so it gets no messages[; "            \
       "clients: {clients}]",                                                                       \

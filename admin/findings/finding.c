@@ -92,7 +92,9 @@ void finding_add(json_t *findings, enum finding_code code, const char *subject, 
     json_t *name = json_slice(slice_text(subject));
     json_t *finding = find(findings, code, name);
     if (finding == NULL) {
-        enum severity severity = rows[code].severity;
+        enum severity severity = json_is_true(json_object_get(evidence, FINDING_TENTATIVE))
+                                     ? SEVERITY_NOTE
+                                     : rows[code].severity;
         finding = json_pack("{s:s, s:s, s:O, s:s, s:s, s:{}}", "code", rows[code].code, "severity",
                             severity_words[severity], "subject", name, "check", rows[code].check,
                             "status", severity <= SEVERITY_PROBLEM ? "problem" : "ok", "evidence");

@@ -50,6 +50,10 @@ enum finding_code {
         FINDING_COUNT
 };
 
+/* If this member of its evidence is true, a finding is only a note so far: a correct application
+ * could cause the same. */
+#define FINDING_TENTATIVE "tentative"
+
 enum { FINDING_LIST_MAX = 64 }; /* The most items in a list of a finding's evidence. */
 
 /* Takes ownership of `evidence`, an object. If `findings` already has this code and subject, the

@@ -2,6 +2,7 @@
 
 #include "admin/findings/finding.h"
 #include "admin/format/output.h"
+#include "common/remoting/diagnosis/consumer_figures.h"
 
 #include <string.h>
 
@@ -59,7 +60,6 @@ static const struct {
     {FINDING_CONSUMER_LAG, LAGGING},
     {FINDING_QUEUE_HOT, LAGGING},
     {FINDING_DEAD_LETTERS, DEAD_LETTERS},
-    {FINDING_FILTER_MATCHES_NOTHING, WARNING},
 };
 
 bool group_state_exists(const char *word)
@@ -80,30 +80,37 @@ static bool all_have(const json_t *parts, const char *key)
     return all;
 }
 
-static void add_total(json_t *group, const json_t *parts, const char *key, bool sums)
+static struct figure figure_of(const json_t *object, const char *key)
 {
-    double total = 0;
-    const json_t *value = NULL;
-    for (size_t i = 0; i < json_array_size(parts); i++) {
-        value = json_object_get(json_array_get(parts, i), key);
-        double number = json_number_value(value);
-        total = sums ? total + number : number > total ? number : total;
-    }
-    if (all_have(parts, key) && total >= 0 && total < (double)INT64_MAX) {
-        json_object_set_new(
-            group, key, json_is_real(value) ? json_real(total) : json_integer((json_int_t)total));
+    const json_t *value = json_object_get(object, key);
+    return (struct figure){!json_is_number(value), json_number_value(value)};
+}
+
+static void add_figures(struct consumer_figures *totals, const json_t *part)
+{
+#define ADD(member, key, kind) figure_add(&totals->member, kind, figure_of(part, key));
+    CONSUMER_FIGURES(ADD)
+#undef ADD
+}
+
+static void set_figure(json_t *group, const char *key, enum figure_kind kind, struct figure figure)
+{
+    if (!figure.unknown) {
+        json_object_set_new(group, key,
+                            kind == FIGURE_RATE ? json_real(figure.value)
+                                                : json_integer((json_int_t)figure.value));
     }
 }
 
 void group_state_add_totals(json_t *group, const json_t *parts)
 {
-    add_total(group, parts, "memberCount", false); // A consumer connects to every broker group.
-    add_total(group, parts, "lagMs", false);
-    add_total(group, parts, "queueCount", true);
-    add_total(group, parts, "unreadableQueues", true);
-    add_total(group, parts, "consumeRate", true);
-    add_total(group, parts, "retriesWaiting", true);
-    add_total(group, parts, "deadLetters", true);
+    struct consumer_figures totals = {0};
+    for (size_t i = 0; i == 0 || i < json_array_size(parts); i++) { // No part: all are unknown.
+        add_figures(&totals, json_array_get(parts, i));
+    }
+#define SET(member, key, kind) set_figure(group, key, kind, totals.member);
+    CONSUMER_FIGURES(SET)
+#undef SET
     if (!all_have(parts, "topics")) {
         return;
     }
@@ -146,19 +153,23 @@ static enum state with_code(enum state state, json_t *code)
  * keep a sick group from being called healthy. */
 static enum state state_by_figures(const json_t *group, const struct own_findings *own)
 {
-    if (json_object_get(group, "memberCount") == NULL) {
+    struct consumer_figures figures = {0};
+    add_figures(&figures, group);
+    if (figures.members.unknown) {
         const json_t *online = json_object_get(group, "online");
         return online == NULL ? UNKNOWN : json_is_true(online) ? ONLINE : OFFLINE;
     }
-    if (json_member_number(group, "memberCount") == 0) {
+    if (figures.members.value == 0) {
         return own->complete ? OFFLINE : UNKNOWN;
     }
-    if (json_member_number(group, "unreadableQueues") > 0) {
+    if (figures.unreadable_queues.value > 0) {
         return BLOCKED;
     }
-    bool tracked = json_member_number(group, "queueCount") > 0;
-    bool late = tracked && own->delay_ms > 0 && json_member_number(group, "lagMs") >= own->delay_ms;
-    json_int_t retries = json_member_number(group, "retriesWaiting");
+    // Release 0.6 gives only the second.
+    const struct figure age = figures.wait_ms.unknown ? figures.lag_ms : figures.wait_ms;
+    bool tracked = figures.queues.value > 0 && !age.unknown;
+    bool late = tracked && own->delay_ms > 0 && age.value >= (double)own->delay_ms;
+    json_int_t retries = figures.retries.unknown ? 0 : (json_int_t)figures.retries.value;
     // A popped message grows old while it is retried, however fast the consumers are.
     if (retries > 0 && (!late || retries >= json_member_number(group, "lag") / 2)) {
         return RETRYING;
@@ -175,13 +186,12 @@ size_t group_state_judge(json_t *group, const struct own_findings *own)
     json_array_foreach(findings, i, finding)
     {
         const json_t *symptoms = json_object_get(finding, "symptoms");
-        state = with_code(state, json_object_get(finding, "code"));
+        bool warns = strcmp(json_member_word(finding, "severity"), "note") != 0;
+        enum state meant = with_code(warns ? WARNING : OFFLINE, json_object_get(finding, "code"));
         for (size_t k = 0; k < json_array_size(symptoms); k++) {
-            state = with_code(state, json_array_get(symptoms, k));
+            meant = with_code(meant, json_array_get(symptoms, k));
         }
-        if (strcmp(json_member_word(finding, "severity"), "note") != 0) {
-            state = worse(state, WARNING);
-        }
+        state = worse(state, meant == STUCK && !warns ? LAGGING : meant);
     }
     json_object_set_new(group, "state", json_string(words[state]));
     json_object_set_new(group, "findings", findings);

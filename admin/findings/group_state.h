@@ -6,9 +6,8 @@
 
 bool group_state_exists(const char *word);
 
-/* Adds the totals of `parts`, an array with each broker group's figures, to `group`: topics,
- * memberCount, queueCount, unreadableQueues, consumeRate, lagMs, retriesWaiting and deadLetters. A
- * total is left out unless every part has it. */
+/* Adds the totals of `parts`, an array with each broker group's figures, to `group`: `topics`, and
+ * those of consumer_figures.h. A total is left out unless every part has it. */
 void group_state_add_totals(json_t *group, const json_t *parts);
 
 /* Adds `findings` and `state` to `group`, which has its name in `group`, and its totals. Returns

@@ -29,7 +29,8 @@ static const struct column state_columns[] = {{"GROUP", "group"},
                                               {"OLDEST UNREAD", "lagAge"},
                                               {"RETRYING", "retriesWaiting"},
                                               {"DEAD", "deadLetters"},
-                                              {"TOPICS", "topicText"}};
+                                              {"TOPICS", "topicText"},
+                                              {"FINISHED", "finishRate"}};
 
 struct ranked {
     json_t *item;

@@ -3,43 +3,43 @@
 /** @type {Record<string, [string, string]>} */
 export const APPLICATION_FINDINGS = {
   "client-id-shared": [
-    "消费者组 {group} 的多个消费者使用同一客户端 ID {clientIds}，它们分到相同的队列，每条消息被重复处理[；客户端：{clients}]",
+    "消费者组 {group} 的多个消费者使用同一客户端 ID {clientIds}，它们可能分到相同的队列，每条消息被重复处理[；客户端：{clients}]",
     "为每个进程设置不同的实例名，或不设置实例名。"],
   "subscriptions-differ": [
-    "消费者组 {group} 的消费者订阅关系不一致[（{subscriptions}）]，消息会被跳过或无人消费[；客户端：{clients}]",
+    "消费者组 {group} 的消费者订阅关系不一致[（{subscriptions}）]，消息可能被跳过或无人消费[；客户端：{clients}]",
     "让同一组的所有消费者使用相同的主题和过滤条件，或为每种订阅使用单独的组。"],
   "consume-modes-differ": [
-    "消费者组 {group} 混用了消费模式 {modes}，部分队列被重复消费或无人消费[；客户端：{clients}]",
+    "消费者组 {group} 混用了消费模式 {modes}，队列可能被重复消费或无人消费[；客户端：{clients}]",
     "为每种模式使用单独的组。gRPC 消费者总是使用 POP 模式。"],
   "ordering-differs": [
-    "消费者组 {group} 中，{orderly} 顺序消费 {topics}，而 {clients} 并发消费",
+    "消费者组 {group} 中，{orderly} 锁定 {topics} 的队列以顺序消费，而 {clients} 未加锁就读取",
     "让该组的所有消费者使用同一种监听器。"],
   "fifo-unordered": [
     "消费者组 {group} 的 gRPC 消费者在读取 FIFO 主题 {topics}，但该组未设为顺序消费，同一消息组的消息可能乱序[；客户端：{clients}]",
     "运行 `raftmq group create {group} --orderly`，然后重启该组的 Push 消费者。"],
   "consumers-churn": [
-    "消费者近期加入消费者组 {group} 达 {count} 次，每次都会触发队列重平衡[；客户端：{clients}]",
+    "消费者近期加入消费者组 {group} 达 {count} 次[，其中连续 {crashes} 次未正常关闭便很快断开][；客户端：{clients}]",
     "检查应用是否反复崩溃重启，或是否为每个任务新建消费者。"],
   "consumers-offline": [
-    "{topics} 至少有 {messages} 条消息等待消费者组 {group} 消费，但该组没有消费者连接到 {brokers}",
-    "启动其消费者。若它们正在运行，请检查其凭据和网络。仅当该组已不再使用时，才运行 `raftmq group delete {group}`。"],
+    "{topics} 至少有 {messages} 条消息等待消费者组 {group} 消费，但该组[至少已有 {stillMs} ]没有消费者连接到 {brokers}",
+    "[对于两次运行之间的批处理任务，这是正常的。{tentative}]若其消费者应当在运行，请将其启动，或检查其凭据和网络。仅当该组已不再使用时，才运行 `raftmq group delete {group}`。"],
   "consumers-idle": [
     "消费者组 {group} 有 {consumers} 个消费者，而主题 {topic} 只有 {queueCount} 个队列，部分消费者收不到该主题的消息[；客户端：{clients}]",
     "用 `raftmq topic create {topic} --queues COUNT` 增加队列，或减少消费者。"],
   "queue-unconsumed": [
     "消费者组 {group} 在线，但已有 {stillMs} 无消费者读取 {queues}；{messages} 条消息在等待[；客户端：{clients}]",
-    "检查主题是否可读、所有消费者是否使用相同的分配策略和 NameServer，以及是否有消费者卡死。"],
+    "[对于在批次之间暂停的消费者，这是正常的。{tentative}]检查主题是否可读、所有消费者是否使用相同的分配策略和 NameServer，以及是否有消费者卡死。"],
   "queue-stuck": [
-    "消费者组 {group} 在 {queues} 中被一条消息卡住已达 {stillMs}；{messages} 条消息在等待[；客户端：{clients}]",
-    "通过线程转储和消费者日志，查找卡住或持续失败的监听器。@ 之后的数字是该消息的位点。"],
+    "消费者组 {group} 在 {queues} 中已有 {stillMs} 停留在同一条消息；{messages} 条消息在等待[；客户端：{clients}]",
+    "[若一条消息本就需要这么久，或应用很少提交位点，这是正常的。{tentative}]通过线程转储和消费者日志，查找卡住或持续失败的监听器。@ 之后的数字是该消息的位点。"],
   "queue-hot": [
-    "消费者组 {group} 积压 {messages} 条消息，因为主题的大部分消息都进入了 {queue}[；客户端：{clients}]",
+    "消费者组 {group} 积压 {messages} 条消息，且该主题在此 Broker 组的大部分消息都在 {queue}[；客户端：{clients}]",
     "选择取值更分散的分片键。增加消费者对单个队列没有帮助。"],
   "consumer-lag": [
-    "消费者组 {group} 跟不上 {topics} 的生产速度，积压 {messages} 条消息[；客户端：{clients}]",
-    "增加消费者或线程，或加快监听器的处理。`raftmq group describe {group}` 显示每个队列的情况。"],
+    "消费者组 {group} 在 {topics} 上已积压一段时间，当前落后 {messages} 条消息[；客户端：{clients}]",
+    "若它无法追上，请增加消费者或线程，或加快监听器的处理。`raftmq group describe {group}` 显示每个队列的情况。"],
   "messages-missed": [
-    "{topics} 有 {messages} 条消息在消费者组 {group} 消费之前已被删除[；客户端：{clients}]",
+    "{topics} 有 {messages} 条消息在消费者组 {group} 提交位点之前已被删除[；客户端：{clients}]",
     "启动其消费者；若该组已不再使用则将其删除。消息保留时间应长于消费者可能离线的时间。"],
   "unfinished-at-risk": [
     "[消费者组 {group} 的][未消费消息{ofMessages}][未处理死信{ofDeadLetters}][生产者组 {producerGroup} 的过期事务][（主题 {topic}）][将从 {deadlineTime} 起{scheduled}][按当前速率将从约 {deadlineTime} 起{estimated}][将从下一次清理起{deadlinePassed}]被保留策略删除；未完成：{count}",
@@ -51,14 +51,14 @@ export const APPLICATION_FINDINGS = {
     "消费者组 {group} 的一个消费者超出了 {brokers} 上 {topics} 的队列末尾，该组已被退回到已存储的位点[；客户端：{clients}]",
     "如果所有节点都回退到了快照，请立即运行 `raftmq cluster accept-revert`，否则消费者可能跳过消息。若没有回退，则是应用设置了错误的位点，此项会在最后一次发生的一小时后消失。"],
   "retry-storm": [
-    "消费者组 {group} 处理 {topics} 的大部分消息都失败：最近一分钟退回了 {count} 条[；客户端：{clients}]",
+    "消费者组 {group} 处理 {topics} 的大部分投递都失败：最近一分钟有 {count} 条被退回或未确认[；客户端：{clients}]",
     "在消息变成死信之前，到消费者日志中查找错误。"],
   "dead-letters": [
     "消费者组 {group} 有至多 {count} 条死信",
     "用 `raftmq dlq show {group}` 查看，然后用 `raftmq dlq replay {group} --all` 重放，或用 `raftmq dlq purge {group} --yes` 丢弃。"],
   "filter-matches-nothing": [
     "消费者组 {group} 的过滤条件 `{filter}` 未匹配主题 {topic} 最近 {messages} 条消息中的任何一条[；客户端：{clients}]",
-    "将其与生产者设置的标签和属性对照。标签区分大小写，并以 || 分隔。"],
+    "除非这类消息本就少见，请将其与生产者设置的标签和属性对照。标签区分大小写，并以 || 分隔。"],
   "filter-invalid": [
     "消费者组 {group} 对 {topics} 的过滤条件无效，因此收不到消息[；客户端：{clients}]",
     "修正表达式。原因见消费者日志。"],

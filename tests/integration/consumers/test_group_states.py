@@ -6,7 +6,7 @@ import unittest
 
 import pytest
 
-from tests.testkit.clients.applications import Stage
+from tests.testkit.clients.applications import Application, Consumer, Stage
 from tests.testkit.clients.operations import call, heartbeat, pop
 from tests.testkit.clients.sick_consumers import SETTINGS, STATES, abandon_groups, stage_consumers
 from tests.testkit.cluster import Cluster, wait_for
@@ -41,6 +41,10 @@ class GroupStates(unittest.TestCase):
         self.assertGreaterEqual(items["hung"]["lagMs"], SETTINGS["findingDelayMs"])
         self.assertGreaterEqual(items["poisoned"]["retriesWaiting"], 15)
         self.assertGreater(items["poisoned"]["consumeRate"], 0)
+        self.assertEqual([(items[name]["finishRate"] > 0, items[name]["failRate"] > 0)
+                          for name in ("hung", "poisoned", "well")],
+                         [(False, False), (False, True), (True, False)])
+        self.assertEqual((items["hung"]["waiting"], items["hung"]["inFlight"]), (5, 2))
         self.assertEqual((items["buried"]["deadLetters"], items["gone"]["topics"]), (1, ["gone"]))
         self.assertEqual(list(self.items(state="dead-letters")), ["buried"])
         self.get("group/list", expect=400, state="ill")
@@ -97,6 +101,14 @@ class GroupStates(unittest.TestCase):
                  writeQueueNums=2, perm=6, topicFilterType="SINGLE_TAG")
             heartbeat(broker, "uneven", "uneven")
             wait_for("the state", lambda: "uneven" in self.items(state="blocked"))
+
+    def test_a_rare_tag_is_healthy_with_a_note(self):
+        self.cluster.create_topic("rare", 1)
+        stage = self.enterContext(Stage(self.cluster))
+        Consumer(stage, "rare", "rare", tags="refund", brokers=self.cluster.group_names)
+        Application(stage, lambda it: it.send("rare", 4, TAGS="paid"))
+        wait_for("the note", lambda: self.items()["rare"]["findings"])
+        self.assertEqual(self.items()["rare"]["state"], "healthy")
 
     def test_a_subscription_to_no_topic_is_a_mistake(self):
         for group in self.cluster.group_names:

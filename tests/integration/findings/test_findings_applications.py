@@ -113,7 +113,7 @@ def abandon(stage, name):
 @mistake("consumers-offline")
 def offline(stage, name):
     abandon(stage, name)
-    yield []
+    assert (yield [])["severity"] == "note"
     Consumer(stage, name, name)
 
 
@@ -164,6 +164,16 @@ def poison(stage, name):
     apps = [Consumer(stage, name, name, speed=0, brokers=("broker-a", "broker-b"))]
     yield apps
     redeploy(apps[0], speed=32)
+
+
+@mistake("queue-stuck")
+def commits_rarely(stage, name):
+    """The broker cannot tell it from one that hangs."""
+    apps = [Consumer(stage, name, name, consumeType="CONSUME_ACTIVELY")]
+    apps[0].commits = False
+    sender(stage, name, 3)
+    assert (yield apps)["severity"] == "note"
+    redeploy(apps[0], commits=True)
 
 
 @mistake("queue-stuck")
@@ -508,13 +518,6 @@ def slow(stage, name):
     sender(stage, name, 60)
     sender(stage, name, 3, broker="broker-b")
     Consumer(stage, name, name, speed=1, in_turn=True, brokers=("broker-a", "broker-b"))
-
-
-@HEALTHY.append
-def commits_rarely(stage, name):
-    consumer = Consumer(stage, name, name, consumeType="CONSUME_ACTIVELY")
-    consumer.commits = False
-    sender(stage, name, 3)
 
 
 @HEALTHY.append

@@ -86,6 +86,30 @@ static void a_finding_needs_all_its_facts(void **state)
     }
 }
 
+#define EARLY(kind) SEEN(kind, "'group':'G','messages':3")
+
+static void what_a_correct_application_could_cause_is_a_note(void **state)
+{
+    (void)state;
+    static const char *const cases[][3] = {
+        {TWO(EARLY("queue-held"), EARLY("queue-waiting")), "queue-stuck", "note"},
+        {TWO(EARLY("queue-held"), STUCK), "queue-stuck", "warning"},
+        {TWO(EARLY("queue-waiting"), ""), "queue-unconsumed", "note"},
+        {TWO(EARLY("consumers-away"), ""), "consumers-offline", "note"},
+        {TWO(EARLY("consumers-away"), EARLY("consumers-offline")), "consumers-offline", "warning"},
+        {TWO(EARLY("consumers-away"), EARLY("consumers-crash")), "consumers-churn", "warning"},
+    };
+    for (size_t i = 0; i < OUTPUT_COUNT(cases); i++) {
+        json_auto_t *findings = judge(cases[i][0]);
+        const json_t *finding = json_array_get(findings, 0);
+        assert_int_equal(json_array_size(findings), 1);
+        assert_string_equal(json_member_word(finding, "code"), cases[i][1]);
+        assert_string_equal(json_member_word(finding, "severity"), cases[i][2]);
+        assert_int_equal(strstr(json_member_word(finding, "remedy"), "normal") != NULL,
+                         cases[i][2][0] == 'n');
+    }
+}
+
 static void unproven_duplicates_are_counted_apart_from_contradictions(void **state)
 {
     (void)state;
@@ -184,6 +208,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_finding_needs_all_its_facts),
+        cmocka_unit_test(what_a_correct_application_could_cause_is_a_note),
         cmocka_unit_test(unproven_duplicates_are_counted_apart_from_contradictions),
         cmocka_unit_test(the_samples_of_a_shared_producer_group_are_its_disagreements),
         cmocka_unit_test(amounts_add_up_and_a_client_is_named_once),
