@@ -178,6 +178,22 @@ static struct pair_watch *pair_find(const struct look *look, const uint64_t key[
     return pair;
 }
 
+static bool is_service(const struct look *look)
+{
+    if (look->topic->queue_count == 0 || topic_is_retry(name_slice(&look->topic->name))) {
+        return false;
+    }
+    struct traffic *traffic = &look->broker->traffic;
+    const struct client_group *members = look->account.members;
+    const struct membership *eldest =
+        members == NULL ? NULL : CONTAINER_OF(members->members.next, struct membership, in_group);
+    if (eldest == NULL || look->now_ms - eldest->joined_ms < JOB_DELAYS * look->delay_ms) {
+        return traffic_progress_find(traffic, look->group, &look->topic->queues[0]).of_service;
+    }
+    traffic_progress(traffic, look->group, &look->topic->queues[0])->of_service = true;
+    return true;
+}
+
 static void visit(void *context, struct slice group, struct slice topic, uint64_t messages)
 {
     struct look *look = context;
@@ -195,6 +211,7 @@ static void visit(void *context, struct slice group, struct slice topic, uint64_
                   machine_group_holds_lock(broker->machine, group, broker_now_ms(broker));
     const uint64_t key[2] = {map_hash(group), look->topic->id};
     struct pair_watch *pair = pair_find(look, key);
+    bool of_service = is_service(look);
     bool unmatched = has_unmatched_filter(look, members);
     bool has_news = pair != NULL && pair->caught_up_ms != 0 &&
                     look->now_ms - pair->caught_up_ms < LISTENER_DELAYS * look->delay_ms;
@@ -213,6 +230,7 @@ static void visit(void *context, struct slice group, struct slice topic, uint64_
     pair->messages = messages;
     pair->changed_ms = pair->attended == (members != NULL) ? pair->changed_ms : look->now_ms;
     pair->attended = members != NULL;
+    pair->of_service = of_service;
     pair->skipped = pair->unmatched ? pair->skipped : 0;
     pair->unmatched = unmatched;
     for (int32_t id = 0; id < pair->queue_count; id++) {

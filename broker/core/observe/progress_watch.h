@@ -41,7 +41,8 @@ struct pair_watch {
     uint64_t moved_ms;     /* When a front last changed. */
     uint64_t caught_up_ms; /* When the group last finished a message of an old backlog. */
     bool attended;
-    bool unmatched; /* The consumer group has a filter, under which it has received no message. */
+    bool of_service; /* As in struct queue_progress. */
+    bool unmatched;  /* The consumer group has a filter, under which it has received no message. */
     /* The number of messages that the offsets have passed while `unmatched` was set. */
     int64_t skipped;
     int32_t queue_count;
@@ -58,11 +59,13 @@ struct progress_watch {
     struct lag_history lags;
 };
 
-/* Multiples of findingDelayMs. A correct application can look sick for less than these. */
+/* Multiples of findingDelayMs. They are the times that a correct application may need. */
 enum {
     LAG_DELAYS = 5,      /* To work off a backlog. */
     LISTENER_DELAYS = 5, /* To finish one message. */
     COMMIT_DELAYS = 60,  /* Between the commits of an application that chooses their time. */
+    RESTART_DELAYS = 5,  /* To restart a service. */
+    JOB_DELAYS = 60,     /* For one run of a job. A consumer that stays longer is a service. */
     PAUSE_DELAYS = 1500, /* Between the runs of a daily job. */
 };
 

@@ -103,8 +103,10 @@ static enum standstill standstill_of(const struct view *view, int32_t id)
     if (topic_attributes_have(buf_slice(&view->topic->attributes), TOPIC_TYPE_PRIORITY)) {
         return STANDSTILL_NONE; // Low priorities wait for higher ones.
     }
-    bool pulled = way == WAY_PULL ? queue_account_of(&view->account, queue).in_flight > 0
-                                  : owner_of(view, id) != NULL;
+    // After a failover, only its commits show that a push consumer has pulled.
+    const struct queue_account account = queue_account_of(&view->account, queue);
+    bool pulled =
+        account.in_flight > account.work.popped || (way != WAY_PULL && owner_of(view, id) != NULL);
     return pulled ? STANDSTILL_HELD : STANDSTILL_UNREAD;
 }
 
@@ -226,8 +228,9 @@ static void survey_abandoned(const struct view *view)
     uint64_t away_ms = age_of(view, u64_max(pair->moved_ms, pair->changed_ms));
     uint64_t delays = away_ms / view->survey->delay_ms;
     if (view->members == NULL && waits && pair->messages > 0 && delays > 0 &&
-        begin(view,
-              delays >= PAUSE_DELAYS ? OBSERVED_CONSUMERS_OFFLINE : OBSERVED_CONSUMERS_AWAY)) {
+        begin(view, delays >= (pair->of_service ? RESTART_DELAYS : PAUSE_DELAYS)
+                        ? OBSERVED_CONSUMERS_OFFLINE
+                        : OBSERVED_CONSUMERS_AWAY)) {
         json_member_int(&view->survey->report.json, "stillMs", (int64_t)away_ms);
         end_with(view, "messages", (int64_t)pair->messages);
     }

@@ -41,8 +41,10 @@ struct queue_progress {
     uint64_t given;
     int64_t given_first;
     int64_t given_end;
-    uint64_t sent_back; /* In queue 0, for all queues: sent back, and not yet committed. */
-    bool filtered;      /* The last pull had a filter. */
+    bool filtered; /* The last pull had a filter. */
+    /* Queue 0 keeps these two for the whole topic. */
+    bool of_service;    /* A consumer has stayed connected for longer than a job would. */
+    uint64_t sent_back; /* Messages that were sent back, and are not yet committed. */
 };
 
 /* Returns a consumer group's progress in a queue, zeroed if it is new. The pointer is valid until

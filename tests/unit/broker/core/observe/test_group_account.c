@@ -346,6 +346,16 @@ static void a_pause_is_a_mistake_only_after_a_day(void **state)
     assert_true(observes("consumers-offline"));
 }
 
+static void a_service_is_missed_sooner_than_a_job(void **state)
+{
+    (void)state;
+    run(61 * MINUTE_S, 0);
+    crash();
+    run_unblamed(290, 1);
+    run(20, 1);
+    assert_true(observes("consumers-offline"));
+}
+
 static void a_crash_loop_is_told_from_a_frequent_job(void **state)
 {
     (void)state;
@@ -404,6 +414,7 @@ int main(void)
         EACH_WAY(a_crash_loop_is_told_from_a_frequent_job),
         TEST(a_pause_is_a_mistake_only_after_a_day, PULL),
         TEST(a_pause_is_a_mistake_only_after_a_day, SIMPLE),
+        TEST(a_service_is_missed_sooner_than_a_job, PUSH),
         TEST(a_topic_is_left_only_when_every_member_has_left_it, SIMPLE),
     };
     return cmocka_run_group_tests_name("group_account", tests, NULL, NULL);
