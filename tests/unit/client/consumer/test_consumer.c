@@ -149,6 +149,22 @@ static void every_message_is_delivered_and_its_offset_stored(void **state)
     assert_int_equal(atomic_load(&fixture->deliveries), 200);
 }
 
+/* A failover can take back the one-way commit with which another member handed the queue over. */
+static void an_offset_that_was_taken_over_is_committed_again(void **state)
+{
+    struct fixture *fixture = *state;
+    send_numbers(fixture, 0, 20, NULL);
+    struct raftmq_consumer *first = consume(fixture, fixture->client, NULL, RAFTMQ_FROM_FIRST);
+    WAIT_FOR(committed(fixture) == 20);
+    raftmq_consumer_close(first);
+    for (int i = 0; i < FAKE_BROKERS * FAKE_QUEUES; i++) {
+        atomic_store(&fixture->fake.last_offset[i / FAKE_QUEUES][i % FAKE_QUEUES], 0);
+    }
+    fixture->consumer = consume(fixture, fixture->client, NULL, RAFTMQ_FROM_FIRST);
+    WAIT_FOR(committed(fixture) == 20);
+    assert_int_equal(atomic_load(&fixture->deliveries), 20);
+}
+
 static void a_new_group_may_begin_at_the_end(void **state)
 {
     struct fixture *fixture = *state;
@@ -496,6 +512,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(every_message_is_delivered_and_its_offset_stored),
+        TEST(an_offset_that_was_taken_over_is_committed_again),
         TEST(a_new_group_may_begin_at_the_end),
         TEST(a_group_begins_at_the_first_message_of_a_young_queue),
         TEST(an_empty_queue_is_committed_as_soon_as_it_is_pulled),
