@@ -26,7 +26,7 @@ import sys
 
 from tests.runner import parts, tiers
 from tests.runner.names import canonical, find
-from tests.runner.pool import LANES, SANITIZED_LANES, Pool
+from tests.runner.pool import LANES, PLAIN_LANES, SANITIZED_LANES, Pool
 from tests.runner.record import Record
 from tests.runner.stage import run_stage
 from tests.runner.tiers import Tier
@@ -110,7 +110,8 @@ def run(options, pool, workshop):
     for _ in range(options.times):
         for stage in tiers.stages(tier, names):
             run_stage(pool, catalog, stage, environment_of(tier, catalog.whole),
-                      options.lanes or lanes_of(catalog, stage), options.alone)
+                      options.lanes or lanes_of(catalog, stage), options.alone,
+                      options.lanes or PLAIN_LANES)
 
 
 def main():

@@ -39,6 +39,10 @@ class Parts:
         return [case for case in python_tests.collect(names)
                 if self.whole or marker is None or marker in case.markers]
 
+    def is_plain(self, case):
+        """Whether the case runs without sanitizers, although its tier has them."""
+        return self.tier == Tier.CI and not self.whole and tiers.is_plain_in_ci(case)
+
     def prepared(self, cases):
         """Returns the cases, after building their programs and installing their clients."""
         interop = [case for case in cases if case.name.startswith("interop/")]
@@ -49,15 +53,18 @@ class Parts:
             if self.tier == Tier.LONG:
                 self.workshop.install("deploy")
             self.workshop.build(self.preset, "test_programs")
+        if any(map(self.is_plain, cases)):
+            self.workshop.build("quick", "test_programs")
         if interop:
             self.workshop.fetch(*options)
         return cases
 
     def pytest_job(self, name, cases, workers, **environment):
         timeout = 0 if self.tier == Tier.LONG else HANG_SECONDS
+        preset = "quick" if all(map(self.is_plain, cases)) else self.preset
         return python_tests.job(
             name, cases, workers, f"--timeout={timeout}", f"--noted={self.noted}",
-            RAFTMQ_BIN=str(BUILD / self.preset / "bin"), **environment)
+            RAFTMQ_BIN=str(BUILD / preset / "bin"), **environment)
 
     def lint(self):
         self.workshop.install("build", "lint")

@@ -13,6 +13,7 @@ from tests.testkit.results import Outcome
 CORES = len(os.sched_getaffinity(0))
 LANES = 3 if CORES <= 2 else 4  # Tests with servers that run at a time.
 SANITIZED_LANES = min(LANES, max(CORES, 2))  # A sanitized cluster needs a core to keep its leaders.
+PLAIN_LANES = 6  # For the unsanitized share of CI.
 SILENCE_SECONDS = 30
 FAILURE_LINES = 150
 WORDS = {Outcome.PASSED: "ok", Outcome.FAILED: "FAIL", Outcome.SKIPPED: "skip"}

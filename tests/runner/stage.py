@@ -17,7 +17,7 @@ def still_to_run(pool, cases):
             if not pool.passed_before(module, [case.name for case in each]) for case in each]
 
 
-def run_stage(pool, catalog, names, environment, lanes, alone=False):
+def run_stage(pool, catalog, names, environment, lanes, alone=False, plain_lanes=1):
     """With `alone`, each Python test gets a process, and so a cluster, of its own."""
     def pytest_jobs(name, cases, workers):
         if alone:
@@ -31,11 +31,16 @@ def run_stage(pool, catalog, names, environment, lanes, alone=False):
     jobs = [each for each in found if not isinstance(each, Case)]
     cases = still_to_run(pool, [each for each in found if isinstance(each, Case)])
     exclusive = [case for case in cases if "exclusive" in case.markers]
-    others = [case for case in cases if "exclusive" not in case.markers]
+    plain = [case for case in cases if catalog.is_plain(case)]
+    others = [case for case in cases
+              if "exclusive" not in case.markers and not catalog.is_plain(case)]
     # pytest's log is named after the first part or test that it runs.
     name = next((name for name, some in by_name.items() if cases and cases[0] in some), "")
     workers = max(1, lanes - sum(job.has_servers for job in jobs))
-    pool.run(jobs + pytest_jobs(f"pytest/{name}", others, workers), environment, lanes)
+    jobs += pytest_jobs("pytest/plain", plain, plain_lanes)
+    jobs += pytest_jobs(f"pytest/{name}", others, workers)
+    # The two runs of pytest take turns, because the plain servers would starve the sanitized ones.
+    pool.run(jobs, environment, 1 if plain and not alone else lanes)
     pool.run(pytest_jobs(f"pytest/exclusive/{name}", exclusive, 1), environment, lanes=1)
     if catalog.whole and "interop" in names:
         ended_well = {result.name for result in pool.tally.results[before:]

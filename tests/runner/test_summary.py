@@ -130,6 +130,7 @@ class Summary(unittest.TestCase):
     def count_stage(self, parts, page_status=0, **options):
         catalog = types.SimpleNamespace(
             whole=True, jobs=parts.get, pytest_job=self.pytest_job,
+            is_plain=lambda _: False,
             compatibility=lambda _: shell("interop", f"exit {page_status}"))
         run_stage(self.pool, catalog, list(parts), self.environment, 2, **options)
         return self.counts()

@@ -20,6 +20,25 @@ PARTS = {
 # The build that real processes and unit tests come from.
 PRESET = {Tier.QUICK: "quick", Tier.CI: "dev", Tier.LONG: "dev"}
 
+# A sanitized cluster needs a core, and a plain one mostly waits. So of the integration tests, CI
+# sanitizes only these modules, at least one of each subject, and those that the quick tier has run.
+SANITIZED_IN_CI = {f"integration/{name}" for name in (
+    "test_bad_input", "test_pop", "agent/test_agent", "backup/test_backup",
+    "cli/test_everyday_cli", "console/test_http", "consumers/test_ways_of_consuming",
+    "dev/test_dev_faults", "failover/test_orderly_stops", "findings/test_findings_applications",
+    "membership/test_record_changes", "migration/test_migrate_target",
+    "nameserver/test_registration", "network/test_addresses", "packaging/test_systemd_units",
+    "protocol/test_request_fields", "quotas/test_quotas", "restore/test_restore",
+    "retention/test_loss_reports", "security/test_access", "settings/test_live_settings",
+    "standby/test_standby", "storage/test_repair", "tooling/test_crashes", "topics/test_lmq",
+    "transactions/test_twins", "upgrade/test_upgrade_features")}
+
+
+def is_plain_in_ci(case):
+    return (case.module.startswith("integration/") and case.module not in SANITIZED_IN_CI
+            and not case.markers & {"quick", "exclusive"})
+
+
 # Arguments of tests/sim/seeds.py. Without --first, fresh, mixed and repeat take fresh seeds.
 SEEDS = {
     Tier.QUICK: {
