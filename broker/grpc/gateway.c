@@ -1,5 +1,6 @@
 #include "broker/grpc/gateway.h"
 #include "broker/grpc/deliveries/leases.h"
+#include "broker/grpc/links/probes.h"
 #include "broker/grpc/methods/methods.h"
 #include "broker/grpc/sessions/nodes.h"
 #include "broker/grpc/sessions/session.h"
@@ -38,12 +39,20 @@ void gateway_init(struct gateway *gateway, const struct gateway_ports *ports,
 static void sweep(struct gateway *gateway)
 {
     catalog_refresh(&gateway->catalog);
+    for (size_t i = 0; i < gateway->catalog.known_count; i++) {
+        struct target *target = gateway->catalog.known[i];
+        probes_begin_round(target);
+        if (gateway->session_count > 0) {
+            probes_watch(target, &target->link);
+        }
+    }
     topics_expire(gateway);
     leases_renew(gateway);
     LIST_FOREACH(at, &gateway->connections)
     {
         struct connection *connection = CONTAINER_OF(at, struct connection, in_gateway);
         sessions_expire(connection);
+        sessions_watch_links(connection);
         http2_sweep(connection);
     }
 }
@@ -141,6 +150,9 @@ void gateway_disconnect(struct gateway *gateway)
         gateway->ports->disconnect(CONTAINER_OF(at, struct connection, in_gateway)->transport);
     }
     nodes_disconnect(gateway);
+    for (size_t i = 0; i < gateway->catalog.known_count; i++) {
+        probes_disconnect(gateway->catalog.known[i]);
+    }
     catalog_disconnect(&gateway->catalog);
 }
 
@@ -154,5 +166,8 @@ void gateway_close(struct gateway *gateway)
     map_close(&gateway->topics);
     heap_close(&gateway->timers);
     nodes_close(gateway);
+    for (size_t i = 0; i < gateway->catalog.known_count; i++) {
+        probes_close(gateway->catalog.known[i]);
+    }
     catalog_close(&gateway->catalog);
 }

@@ -37,6 +37,7 @@ struct target {
      * choice. */
     uint64_t avoid_until_ms;
     struct link link;
+    struct probe *probes[LINK_ADDRESSES_MAX]; /* One for each address, or NULL; see probes.h. */
 };
 
 struct catalog {

@@ -27,6 +27,10 @@ static void dial(struct link *link)
     if (link->closed || addresses->count == 0) {
         return;
     }
+    for (size_t left = addresses->count;
+         left > 0 && link_address_is_silent(addresses, link->attempt % addresses->count); left--) {
+        link->attempt++;
+    }
     link->dialed_ms = clock_monotonic_ms(ports->clock);
     link->host = addresses->hosts[link->attempt % addresses->count];
     link->remote = ports->dial(ports->context, link, link->host);

@@ -13,7 +13,14 @@ enum { LINK_ADDRESSES_MAX = NAMESERVERS_MAX };
 struct link_addresses {
     size_t count;
     struct host hosts[LINK_ADDRESSES_MAX];
+    uint32_t silent; /* Bit n: hosts[n] does not respond, and is not dialed while others remain. */
 };
+
+static inline bool link_address_is_silent(const struct link_addresses *addresses, size_t index)
+{
+    static_assert(LINK_ADDRESSES_MAX <= 32, "a bit for each address");
+    return (addresses->silent >> index & 1) != 0;
+}
 
 /* The owner of a link sets the first four fields. The link borrows what they point to for its
  * lifetime. */

@@ -1,4 +1,5 @@
 #include "broker/grpc/sessions/session.h"
+#include "broker/grpc/links/probes.h"
 #include "broker/grpc/sessions/running_info.h"
 #include "broker/grpc/transport/budget.h"
 #include "common/remoting/body_heartbeat.h"
@@ -131,6 +132,19 @@ void sessions_expire(struct connection *connection)
             // Stop renewing an idle client's messages, because an open stream does not prove that
             // it is alive.
             leases_drop(&session->leases);
+        }
+    }
+}
+
+void sessions_watch_links(struct connection *connection)
+{
+    MAP_FOREACH(node, &connection->sessions)
+    {
+        struct session *session = CONTAINER_OF(node, struct session, node);
+        for (size_t i = 0; i < session->gateway->catalog.known_count; i++) {
+            if (session->links[i] != NULL) {
+                probes_watch(session->links[i]->target, &session->links[i]->link);
+            }
         }
     }
 }

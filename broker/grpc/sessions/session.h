@@ -84,6 +84,8 @@ void session_release(struct session *session);
 
 /* The first function closes the connection's idle sessions, and the second closes all of them. */
 void sessions_expire(struct connection *connection);
+/* Passes the links of the connection's sessions to probes_watch(). */
+void sessions_watch_links(struct connection *connection);
 void sessions_disconnect(struct connection *connection);
 
 /* Returns the session's link to a broker group, creating it if necessary. It lives as long as the

@@ -6,6 +6,7 @@ import gzip
 import hashlib
 import hmac
 import json
+import os
 import signal
 import socket
 import ssl
@@ -673,6 +674,23 @@ class OtherNodes(unittest.TestCase):
                 far.kill(1)
                 far.start(1)
                 self.assertEqual(client.ack(handle), pb.OK)
+
+    def test_a_node_turns_away_from_a_frozen_replica(self):
+        far = self.enterContext(Cluster(3, ["far"]))
+        far.wait_ready()
+        far.create_topic("T")
+        near = self.enterContext(Cluster(1, ["near"], 0, {"namesrvAddr": far.namesrv}, grpc=True))
+        client = Client(near.endpoints(), "T")
+        self.addCleanup(client.channel.close)
+        wait_for("the route", lambda: client.call("QueryRoute").status.code == pb.OK)
+        client.send()
+        handle = handle_of(client.receive()[0])
+        leader = far.processes[f"node-{far.wait_leader('far')}"]
+        leader.send_signal(signal.SIGSTOP)
+        self.addCleanup(leader.send_signal, signal.SIGCONT)
+        os.waitpid(leader.pid, os.WUNTRACED)
+        acked = client.call("AckMessage", timeout=20, entries=[{"receipt_handle": handle}])
+        self.assertEqual(acked.status.code, pb.OK)
 
 
 if __name__ == "__main__":

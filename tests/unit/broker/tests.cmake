@@ -86,6 +86,7 @@ raftmq_unit_test(broker/grpc/isolation SOURCES ${GATEWAY_WORLD} ${WORK_COUNT} LI
 target_link_options(test_broker_grpc_isolation PRIVATE ${WORK_COUNT_OPTIONS})
 raftmq_unit_test(broker/grpc/delivery_model SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/short_path SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
+raftmq_unit_test(broker/grpc/probes SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/grpc/idle SOURCES ${GATEWAY_WORLD} LINK raftmq_gateway)
 raftmq_unit_test(broker/core/consume/reset_offset SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/relay SOURCES ${HARNESS} LINK raftmq_core)
