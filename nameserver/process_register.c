@@ -137,6 +137,9 @@ static enum status read_identity(const struct command *command, struct registrat
     if (status == STATUS_OK) {
         status = command_i64(command, FIELD_CLUSTER_GROUPS, false, &out->cluster_groups);
     }
+    if (status == STATUS_OK) {
+        status = command_i64(command, FIELD_FLOATING_REPLICAS, false, &out->floating_replicas);
+    }
     return status == STATUS_OK ? command_i64(command, "brokerId", false, &out->id) : status;
 }
 

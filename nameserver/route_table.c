@@ -152,7 +152,6 @@ enum status route_table_register(struct route_table *table, const struct registr
     address->expires_ms = now_ms + address->lease_ms;
     set_alias(table, &address->stable, registration->stable_address);
     set_alias(table, &address->external, registration->external_address);
-    route_floating_register(table, address, registration->floating_address);
     address->owner = registration->owner;
     address->lineage = registration->lineage;
     address->version = registration->topics.version;
@@ -160,6 +159,7 @@ enum status route_table_register(struct route_table *table, const struct registr
         (void)name_set(&address->ha_address, (struct slice){0});
     }
     note_contact(table, address, registration->cut_off && registration->id != 0, now_ms);
+    route_floating_register(table, address, registration->floating_address, now_ms);
     if (registration->id == 0) {
         note_loss(broker, registration, now_ms);
         broker->term = registration->topics.version.state;
@@ -168,6 +168,7 @@ enum status route_table_register(struct route_table *table, const struct registr
         broker->applied_owner = registration->owner;
         broker->applied_epoch = epoch_of((uint64_t)broker->term);
         broker->cluster_groups = registration->cluster_groups;
+        broker->floating_replicas = registration->floating_replicas;
         table->group_changes += !broker->routed;
         broker->routed = true;
         merge_topics(table, broker, registration, changed);

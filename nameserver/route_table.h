@@ -62,6 +62,8 @@ struct registration {
     bool cut_off;           /* A follower that hears no leader. */
     int64_t applied;        /* The last entry that a leader has applied; 0: not stated. */
     int64_t cluster_groups; /* How many broker groups its cluster has; 0: not stated. */
+    /* How many replicas could hold its floating address; 0: there is none. */
+    int64_t floating_replicas;
 };
 
 /* Register a broker's address, or renew its lease. Copies.
@@ -143,6 +145,8 @@ bool route_table_knows_leader(const struct route_table *table);
 
 /* Whether a leader's cluster has more broker groups than have their topics here. */
 bool route_table_lacks_groups(const struct route_table *table);
+/* Whether a route lacks a floating address, which a replica that is not registered may hold. */
+bool route_table_lacks_holders(const struct route_table *table);
 /* Rises whenever a broker group's topics come or go. */
 uint64_t route_table_group_changes(const struct route_table *table);
 

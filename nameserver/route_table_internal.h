@@ -25,8 +25,8 @@ struct route_table {
  * client that polls just then would be without it until its next poll. */
 struct moving {
     struct name address; /* Empty: there is none. */
-    struct name from;    /* The former holder's own address. */
-    uint64_t until_ms;   /* 0 until the next route_table_expire(). */
+    struct name from;    /* The former holder's own address; empty if it was cut off. */
+    uint64_t until_ms;   /* 0 until route_table_expire() starts the wait. */
 };
 
 struct broker {
@@ -50,6 +50,7 @@ struct broker {
     struct moving moving;
     bool routed;            /* A leader has registered, and an address has remained ever since. */
     int64_t cluster_groups; /* As its last leader stated. */
+    int64_t floating_replicas; /* Likewise. */
 };
 
 struct address {
@@ -62,6 +63,8 @@ struct address {
     struct name external;
     struct name for_neighbours;
     struct name floating;
+    struct name withdrawn; /* The previous value of `floating`. */
+    uint64_t offered_ms;   /* When `floating` got its value. */
     int64_t id;
     int64_t lineage;
     struct data_version version;
@@ -102,7 +105,8 @@ struct address *route_find_address(const struct route_table *table, struct slice
 struct topic *route_find_topic(const struct route_table *table, struct slice name);
 
 /* `text` is the floating address at which a replica serves now; empty if there is none. */
-void route_floating_register(struct route_table *table, struct address *holder, struct slice text);
+void route_floating_register(struct route_table *table, struct address *holder, struct slice text,
+                             uint64_t now_ms);
 /* Call before any replica leaves the table. */
 void route_floating_drop(const struct address *holder);
 void route_floating_expire(struct route_table *table, struct broker *broker, uint64_t now_ms);

@@ -50,11 +50,12 @@ void route_wait_follow(struct nameserver *nameserver)
 {
     struct route_wait *wait = &nameserver->route_wait;
     uint64_t changes = route_table_group_changes(nameserver->routes);
-    if (nameserver->closing || changes == wait->group_changes) {
+    if (nameserver->closing || (changes == wait->group_changes && !wait->waiting)) {
         return;
     }
     wait->group_changes = changes;
-    if (!route_table_lacks_groups(nameserver->routes)) {
+    if (!route_table_lacks_groups(nameserver->routes) &&
+        !route_table_lacks_holders(nameserver->routes)) {
         end_wait(&wait->timer);
     } else if (!wait->waiting) {
         wait->waiting = true;

@@ -26,5 +26,7 @@ void register_body_encode(const struct topic_table *table, struct buf *out);
 #define FIELD_LINEAGE "raftmqLineage"
 /* In REGISTER_BROKER: how many broker groups the cluster has in its routes. */
 #define FIELD_CLUSTER_GROUPS "raftmqGroups"
+/* In REGISTER_BROKER: how many replicas the broker group has, if it has a floating address. */
+#define FIELD_FLOATING_REPLICAS "raftmqFloatingReplicas"
 
 #endif

@@ -44,6 +44,10 @@ void registration_add_identity(const struct broker *broker, struct command *comm
         published_aliases(&broker->live, broker->group, broker->self->client_host);
     add_address(command, FIELD_STABLE_ADDRESS, aliases.stable, texts);
     add_address(command, FIELD_EXTERNAL_ADDRESS, aliases.external, texts);
+    if (floating_list_index(&broker->settings->floating, name_slice(&broker->group->name)) >= 0) {
+        command_add_i64(command, FIELD_FLOATING_REPLICAS, (int64_t)broker->group->member_count,
+                        texts);
+    }
     if (broker->floating_address != 0) {
         const struct host floating = {.address = broker->floating_address,
                                       .port = broker->self->client_host.port};

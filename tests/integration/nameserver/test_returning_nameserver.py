@@ -1,5 +1,5 @@
 """A nameserver that has been away gives no client a route with only some of the broker groups,
-which would move its ordering keys."""
+which would move its ordering keys, or without their floating addresses."""
 
 import json
 import time
@@ -48,15 +48,15 @@ class LostConnections(unittest.TestCase):
         return self.enterContext(
             wait_for("the nameserver", lambda: self.cluster.open(self.cluster.namesrv)))
 
-    def register(self, number):
-        address = f"127.0.0.1:{number}"
+    def register(self, number, node=0, **fields):
+        address = f"127.0.0.{node + 1}:{number}"
         topics = {name: {"topicName": name, "readQueueNums": 4, "writeQueueNums": 4, "perm": 6}
                   for name in "TU"}
         connection = self.connect()
         connection.invoke(
             Request.REGISTER_BROKER,
-            {"clusterName": "C", "brokerName": f"broker-{number}", "brokerId": 0,
-             "brokerAddr": address, "haServerAddr": address, "raftmqGroups": 2},
+            {"clusterName": "C", "brokerName": f"broker-{number}", "brokerId": node,
+             "brokerAddr": address, "haServerAddr": address, "raftmqGroups": 2, **fields},
             json.dumps({"topicConfigSerializeWrapper": {"topicConfigTable": topics}}).encode())
         return connection
 
@@ -68,6 +68,23 @@ class LostConnections(unittest.TestCase):
         self.assertEqual(self.client.receive().opaque, 2)
         self.register(2)
         self.assertEqual(len(json.loads(self.client.receive().body)["queueDatas"]), 2)
+
+    def test_a_route_waits_for_the_holder_of_a_floating_address(self):
+        self.register(2, raftmqFloatingReplicas=3)
+        self.client.send_raw(encode(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": "T"}, opaque=1) +
+                             encode(Request.GET_BROKER_CLUSTER_INFO, {}, opaque=2))
+        self.assertEqual(self.client.receive().opaque, 2)
+        self.register(2, node=1, raftmqFloatingAddr="127.0.0.100:2")
+        self.client.send_raw(encode(Request.GET_BROKER_CLUSTER_INFO, {}, opaque=3))
+        route = self.client.receive()
+        self.assertEqual((route.opaque, b'"0":"127.0.0.100:2"' in route.body), (1, True))
+
+    def test_a_route_does_not_wait_for_an_address_that_no_replica_holds(self):
+        self.register(2, raftmqFloatingReplicas=2)
+        self.register(2, node=1)
+        self.client.send_raw(encode(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": "T"}, opaque=1) +
+                             encode(Request.GET_BROKER_CLUSTER_INFO, {}, opaque=2))
+        self.assertEqual(self.client.receive().opaque, 1)
 
     def test_a_group_that_stays_away_is_waited_for_only_once(self):
         self.assertEqual(groups_in_route(self.client), 1)

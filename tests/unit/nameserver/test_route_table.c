@@ -685,13 +685,19 @@ static void a_follower_that_is_cut_off_is_the_last_to_stand_in(void **state)
     route_table_free(table);
 }
 
-static void offer(struct route_table *table, const char *address, int64_t id, int64_t term,
-                  const char *floating)
+static void offer_at(struct route_table *table, const char *address, int64_t id, int64_t term,
+                     const char *floating, uint64_t now_ms)
 {
     struct registration registration = of("a", address, id, term);
     registration.ha_address = registration.address;
     registration.floating_address = S(floating);
-    assert_int_equal(route_table_register(table, &registration, 0), STATUS_OK);
+    assert_int_equal(route_table_register(table, &registration, now_ms), STATUS_OK);
+}
+
+static void offer(struct route_table *table, const char *address, int64_t id, int64_t term,
+                  const char *floating)
+{
+    offer_at(table, address, id, term, floating, 0);
 }
 
 static bool sends_to(struct route_table *table, enum route_view view, const char *address)
@@ -716,10 +722,55 @@ static void routes_name_a_floating_address_while_a_replica_offers_it(void **stat
     offer(table, "n1:1", 0, 1, "y:1");
     assert_true(sends_to(table, VIEW_STABLE, "y:1"));
     offer(table, "n1:1", 0, 1, "");
-    offer(table, "n3:1", 3, 1, "x:1"); // n2 has fallen silent.
-    offer(table, "n3:1", 3, 1, "");
+    offer_at(table, "n3:1", 3, 1, "x:1", 1000); // n2 has fallen silent.
+    offer_at(table, "n3:1", 3, 1, "x:1", 5900);
+    offer_at(table, "n3:1", 3, 1, "", 6000); // A planned move begins.
     assert_true(sends_to(table, VIEW_STABLE, "n1:1"));
     route_table_free(table);
+}
+
+static void a_false_holder_does_not_take_the_address_out_of_the_routes(void **state)
+{
+    (void)state;
+    struct route_table *table = route_table_new();
+    offer(table, "n1:1", 0, 1, "");
+    offer(table, "n2:1", 2, 1, "x:1");
+    offer_at(table, "n3:1", 3, 1, "x:1", 1000);
+    // n2 thaws. Later it misses a few adverts, and takes the address for a moment.
+    for (uint64_t now_ms = 5000; now_ms <= 9000; now_ms += 4000) {
+        offer_at(table, "n2:1", 2, 1, "x:1", now_ms);
+        offer_at(table, "n2:1", 2, 1, "", now_ms + 200);
+        assert_true(sends_to(table, VIEW_STABLE, "x:1"));
+    }
+    offer_at(table, "n3:1", 3, 1, "", 10000);
+    assert_true(sends_to(table, VIEW_STABLE, "n1:1"));
+    route_table_free(table);
+}
+
+static void a_nameserver_that_is_cut_off_with_the_holder_keeps_the_address(void **state)
+{
+    (void)state;
+    for (int others_ended = 0; others_ended < 2; others_ended++) {
+        struct route_table *table = route_table_new();
+        offer(table, "n1:1", 0, 1, "");
+        offer(table, "n2:1", 2, 1, "x:1");
+        if (others_ended) {
+            route_table_unregister(table, S("a"), S("n1:1"), 0);
+        }
+        offer_at(table, "n2:1", 2, 1, "", 900);
+        for (uint64_t now_ms = 1000; now_ms < 30000; now_ms += 5000) {
+            register_follower(table, "a", "n2:1", 2, true, now_ms);
+            route_table_expire(table, now_ms);
+            assert_true(sends_to(table, VIEW_STABLE, others_ended ? "n2:1" : "x:1"));
+        }
+        offer_at(table, "n1:1", 0, 1, "", 30000);
+        offer_at(table, "n2:1", 2, 1, "", 30000);
+        route_table_expire(table, 30000);
+        assert_true(sends_to(table, VIEW_STABLE, others_ended ? "n1:1" : "x:1"));
+        route_table_expire(table, 30000 + FLOATING_MOVE_MS); // No successor has come.
+        assert_true(sends_to(table, VIEW_STABLE, "n1:1"));
+        route_table_free(table);
+    }
 }
 
 static void a_floating_address_briefly_outlasts_a_holder_that_vanished(void **state)
@@ -744,6 +795,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(routes_name_a_floating_address_while_a_replica_offers_it),
+        cmocka_unit_test(a_false_holder_does_not_take_the_address_out_of_the_routes),
+        cmocka_unit_test(a_nameserver_that_is_cut_off_with_the_holder_keeps_the_address),
         cmocka_unit_test(a_floating_address_briefly_outlasts_a_holder_that_vanished),
         cmocka_unit_test(groups_that_fell_silent_together_lapse_together),
         cmocka_unit_test(a_route_lists_brokers_by_name_and_addresses_by_id),
