@@ -1,4 +1,5 @@
 /* raftmq-broker: options, settings, signals. */
+#include "broker/core/config/settings_floating.h"
 #include "broker/features/backup/backup.h"
 #include "broker/features/mirror/mirror.h"
 #include "broker/features/record/record.h"
@@ -180,6 +181,11 @@ static bool load(const struct options *options, bool starting, struct settings *
         settings_close(settings);
         return false;
     }
+    if (settings->floating.count > 0) {
+        struct topology *topology = topology_file_load(settings, NULL);
+        settings_warn_floating(settings, topology, log);
+        free(topology);
+    }
     return true;
 }
 
@@ -234,7 +240,8 @@ static int write_keepalived(const struct settings *settings, const char *path)
     bool written = keepalived_file_write(settings, topology, path, &error);
     if (written) {
         printf("Wrote %s\n", path);
-    } else {
+    }
+    if (error.size > 0) {
         fprintf(stderr, "raftmq-broker: %s\n", buf_text(&error));
     }
     buf_close(&error);

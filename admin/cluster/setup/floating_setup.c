@@ -89,7 +89,7 @@ enum cli_exit floating_setup(struct cli *cli, const char *option,
     }
     struct floating_list list;
     struct buf error = {0};
-    enum cli_exit code = floating_list_parse(buf_slice(setting), &list, &error)
+    enum cli_exit code = floating_list_parse(buf_slice(setting), cluster->groups, &list, &error)
                              ? CLI_OK
                              : cli_fail(cli, CLI_USAGE, "--floating: %s", buf_text(&error));
     for (size_t i = 0; code == CLI_OK && i < cluster->host_count; i++) {

@@ -7,6 +7,7 @@
 #include "common/base/file.h"
 #include "common/base/scoped.h"
 #include "common/base/settings/config_syntax.h"
+#include "common/remoting/cluster/floating_list.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -32,7 +33,8 @@ struct node_init_options {
 struct joiner {
     const struct node_init_options *options;
     char directory[PATH_MAX];
-    struct buf model; /* The existing node's broker.conf. */
+    struct buf model;              /* The existing node's broker.conf. */
+    struct floating_list floating; /* Its floatingAddresses. */
     struct host client_host;
     struct host raft_host;
     /* The file name for each of secret_keys, or empty if there is no file to copy. */
@@ -118,6 +120,18 @@ static enum cli_exit read_secret(struct cli *cli, struct joiner *joiner, size_t 
     return CLI_OK;
 }
 
+static enum cli_exit read_floating(struct cli *cli, struct joiner *joiner, const char *path)
+{
+    SCOPED(buf_close) struct buf addresses = {0};
+    SCOPED(buf_close) struct buf groups = {0};
+    SCOPED(buf_close) struct buf error = {0};
+    return floating_list_parse(slice_text(model_value(joiner, "floatingAddresses", &addresses)),
+                               slice_text(model_value(joiner, "groups", &groups)),
+                               &joiner->floating, &error)
+               ? CLI_OK
+               : cli_fail(cli, CLI_FAILED, "%s: floatingAddresses: %s", path, buf_text(&error));
+}
+
 /* Checks the options and reads all input files, so that local errors appear before the cluster
  * record changes. */
 static enum cli_exit prepare(struct cli *cli, struct joiner *joiner, const char *name)
@@ -151,7 +165,7 @@ static enum cli_exit prepare(struct cli *cli, struct joiner *joiner, const char 
     if (!find_ports(joiner)) {
         return cli_fail(cli, CLI_FAILED, "%s does not list its own nodeId in `nodes`", path);
     }
-    enum cli_exit code = CLI_OK;
+    enum cli_exit code = read_floating(cli, joiner, path);
     for (size_t i = 0; code == CLI_OK && i < SECRET_COUNT; i++) {
         code = read_secret(cli, joiner, i);
     }
@@ -168,7 +182,8 @@ static bool is_one_of(struct slice text, const char *const *words)
 
 static bool is_kept(struct cli *cli, const struct config_line *line)
 {
-    static const char *const replaced[] = {"nodeId", "nodes", "groups", "rack", NULL};
+    static const char *const replaced[] = {"nodeId", "nodes", "groups", "rack", "floatingAddresses",
+                                           NULL};
     static const char *const addresses[] = {"listenAddress", "raftListenAddress",
                                             "httpListenAddress", "externalAddress", NULL};
     static const char *const anywhere[] = {"", "::", "[::]", "0.0.0.0", "127.0.0.1", NULL};
@@ -204,6 +219,12 @@ static void put_configuration(struct cli *cli, const struct joiner *joiner, json
         }
     }
     config_reader_close(&reader);
+    // The new node has no `groups`, so each address needs its group's name.
+    if (joiner->floating.count > 0) {
+        buf_put_text(out, "floatingAddresses=");
+        floating_list_format(&joiner->floating, out);
+        buf_put_text(out, "\n");
+    }
 }
 
 /* Writes the drop-in if the node needs one, and appends the commands that install it. */
@@ -245,8 +266,8 @@ static enum cli_exit write_files(struct cli *cli, struct joiner *joiner, json_in
     }
     SCOPED(buf_close) struct buf commands = {0};
     code = code == CLI_OK ? write_drop_in(cli, joiner, &commands) : code;
-    bool floats = model_value(joiner, "floatingAddresses", &text)[0] != '\0';
-    if (floats && strchr(buf_text(&text), '@') == NULL) {
+    bool floats = joiner->floating.count > 0;
+    if (floats && joiner->floating.items[0].group.size == 0) {
         cli_fail(cli, CLI_OK,
                  "one floating address protects only hosts that run every broker group; before a "
                  "rebalance, list GROUP@ADDRESS for each group in floatingAddresses");

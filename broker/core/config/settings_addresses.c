@@ -4,6 +4,7 @@
 #include "common/base/decimal.h"
 #include "common/base/settings/config_syntax.h"
 #include "common/base/settings/nameserver_list.h"
+#include "common/remoting/cluster/group_entry.h"
 #include "common/remoting/names.h"
 
 #include <string.h>
@@ -141,27 +142,12 @@ static bool ids_known(struct slice ids, const struct settings *settings)
     return known;
 }
 
-/* Where a list of ids begins: behind the last '@', if there is nothing else behind it. */
-static bool find_ids(struct slice text, size_t *begin)
-{
-    size_t at = text.size;
-    while (at > 0 &&
-           (text.data[at - 1] == ',' || (text.data[at - 1] >= '0' && text.data[at - 1] <= '9'))) {
-        at--;
-    }
-    *begin = at;
-    return at > 0 && text.data[at - 1] == '@';
-}
-
 bool settings_next_group(struct slice *rest, struct slice *name)
 {
-    size_t ids_at;
     if (!config_next_item(rest, ';', name)) {
         return false;
     }
-    if (find_ids(*name, &ids_at)) {
-        name->size = ids_at - 1;
-    }
+    *name = group_entry_name(*name);
     return true;
 }
 
@@ -172,13 +158,11 @@ static enum status parse_group(struct slice text, const struct settings *setting
     const struct config *config = settings->config;
     uint32_t port_offset = (uint32_t)(number * settings->port_step);
     struct slice ids = {0};
-    struct slice name = text;
-    size_t ids_at;
+    struct slice name = group_entry_name(text);
     *group = (struct group_settings){0};
-    bool everywhere = !find_ids(text, &ids_at);
+    bool everywhere = name.size == text.size;
     if (!everywhere) {
-        ids = slice_from(text, ids_at);
-        name.size = ids_at - 1;
+        ids = slice_from(text, name.size + 1);
     }
     if (!broker_name_valid(name) || !name_set(&group->name, name)) {
         return config_reject(config, "groups",

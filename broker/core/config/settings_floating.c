@@ -30,12 +30,24 @@ static enum status check_other_addresses(const struct settings *settings)
     return STATUS_OK;
 }
 
+/* `raftmq doctor` compares the nodes' settings as text. */
+static enum status standardize(struct settings *settings)
+{
+    struct buf text = {0};
+    floating_list_format(&settings->floating, &text);
+    enum status status = config_derive(settings->config, KEY, buf_text(&text), KEY);
+    buf_close(&text);
+    return status;
+}
+
 enum status settings_parse_floating(struct settings *settings)
 {
     const struct config *config = settings->config;
     struct buf error = {0};
     enum status status = STATUS_OK;
-    if (!floating_list_parse(slice_text(config_text(config, KEY)), &settings->floating, &error)) {
+    if (!floating_list_parse(slice_text(config_text(config, KEY)),
+                             slice_text(config_text(config, "groups")), &settings->floating,
+                             &error)) {
         status = config_reject(config, KEY, "%s", buf_text(&error));
     }
     buf_close(&error);
@@ -49,5 +61,28 @@ enum status settings_parse_floating(struct settings *settings)
             settings->groups[i].client_bind.name = HOST_ANY;
         }
     }
-    return status;
+    return status == STATUS_OK ? standardize(settings) : status;
+}
+
+void settings_warn_floating(const struct settings *settings, const struct topology *topology,
+                            const struct log *log)
+{
+    if (topology == NULL && settings->listed_count == 0) {
+        return; // A node that has yet to join knows no groups.
+    }
+    for (size_t i = 0; i < settings->floating.count; i++) {
+        const struct floating_address *item = &settings->floating.items[i];
+        struct slice group = name_slice(&item->group);
+        bool known =
+            group.size == 0 || (topology != NULL && topology_group_named(topology, group) != NULL);
+        for (size_t n = 0; !known && n < settings->listed_count; n++) {
+            known = slice_equals(name_slice(&settings->listed[n].name), group);
+        }
+        if (!known) {
+            log_warn(log, KEY " names an unknown broker group",
+                     "group=%s address=%s; correct the name, unless that group was or will be "
+                     "added to the running cluster",
+                     item->group.text, item->text);
+        }
+    }
 }

@@ -8,4 +8,9 @@
  * after settings_parse_groups(). Errors: STATUS_INVALID_ARGUMENT, logged. */
 WARN_UNUSED enum status settings_parse_floating(struct settings *settings);
 
+/* Logs each group of the setting that is neither in `groups` nor in `topology`, which may be NULL.
+ * That is no error, because a group can be added later. */
+void settings_warn_floating(const struct settings *settings, const struct topology *topology,
+                            const struct log *log);
+
 #endif

@@ -1,6 +1,8 @@
 #include "common/remoting/cluster/floating_list.h"
 
+#include "common/base/decimal.h"
 #include "common/base/settings/config_syntax.h"
+#include "common/remoting/cluster/group_entry.h"
 #include "common/remoting/names.h"
 
 #include <arpa/inet.h>
@@ -11,6 +13,16 @@ static bool parse_address(struct slice text, struct floating_address *item)
 {
     enum { FIRST_MULTICAST_NET = 224 };
     struct in_addr parsed;
+    const uint8_t *slash = text.size > 0 ? memchr(text.data, '/', text.size) : NULL;
+    if (slash != NULL) {
+        size_t size = (size_t)(slash - text.data);
+        int64_t prefix = 0;
+        if (!decimal_parse(config_trim(slice_from(text, size + 1)), &prefix) || prefix < 1 ||
+            prefix > 32) {
+            return false;
+        }
+        text = config_trim(slice_of(text.data, size));
+    }
     if (text.size == 0 || text.size >= sizeof item->text) {
         return false;
     }
@@ -43,10 +55,10 @@ static const char *add_item(struct slice text, struct floating_list *list)
     if (floating_router_id(&item) == 0) {
         return "must not end in 0, because its last number becomes the VRRP router id";
     }
-    if (list->count > 0 && (at == NULL || list->items[0].group.size == 0)) {
+    if (list->count > 0 && (at == NULL) != (list->items[0].group.size == 0)) {
         return "is one of several addresses, so write each as GROUP@ADDRESS";
     }
-    if (floating_list_index(list, name_slice(&item.group)) >= 0) {
+    if (at != NULL && floating_list_index(list, name_slice(&item.group)) >= 0) {
         return "is a second address for its broker group";
     }
     for (size_t i = 0; i < list->count; i++) {
@@ -61,7 +73,20 @@ static const char *add_item(struct slice text, struct floating_list *list)
     return NULL;
 }
 
-bool floating_list_parse(struct slice text, struct floating_list *list, struct buf *error)
+/* Returns false unless there are as many groups as addresses. */
+static bool assign_in_order(struct slice groups, struct floating_list *list)
+{
+    size_t count = 0;
+    for (struct slice entry; config_next_item(&groups, ';', &entry); count++) {
+        if (count == list->count || !name_set(&list->items[count].group, group_entry_name(entry))) {
+            return false;
+        }
+    }
+    return count == list->count;
+}
+
+bool floating_list_parse(struct slice text, struct slice groups, struct floating_list *list,
+                         struct buf *error)
 {
     list->count = 0;
     for (struct slice part; config_next_item(&text, ';', &part);) {
@@ -73,7 +98,23 @@ bool floating_list_parse(struct slice text, struct floating_list *list, struct b
             }
         }
     }
+    if (list->count > 1 && list->items[0].group.size == 0 && !assign_in_order(groups, list)) {
+        buf_printf(error,
+                   "has %zu addresses, which is not one for each entry of `groups`; write each as "
+                   "GROUP@ADDRESS",
+                   list->count);
+        return false;
+    }
     return true;
+}
+
+void floating_list_format(const struct floating_list *list, struct buf *out)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const struct floating_address *item = &list->items[i];
+        buf_printf(out, "%s%s%s%s", i > 0 ? ";" : "", item->group.text,
+                   item->group.size > 0 ? "@" : "", item->text);
+    }
 }
 
 int floating_list_index(const struct floating_list *list, struct slice group)

@@ -48,6 +48,12 @@ static void unusable_settings_are_rejected(void **state)
                                          {"10.0.0.1"},
                                          {"@10.0.0.9"},
                                          {"x@"},
+                                         {"10.0.0.9/"},
+                                         {"10.0.0.9/33"},
+                                         {"10.0.0.9/24/24"},
+                                         {"/24"},
+                                         {"10.0.0.9/24 10.0.0.8/24"},
+                                         {"10.0.0.6,10.0.0.7,10.0.0.8,10.0.0.9,10.0.0.10"},
                                          {"10.0.0.8;10.0.0.9"},
                                          {"x@10.0.0.8;10.0.0.9"},
                                          {"x@10.0.0.8;x@10.0.0.9"},
@@ -56,6 +62,20 @@ static void unusable_settings_are_rejected(void **state)
                                          {"10.0.0.9", "listenAddress=10.0.0.1"}};
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         assert_int_equal(load(bad[i][0], bad[i][1]), STATUS_INVALID_ARGUMENT);
+    }
+}
+
+static void addresses_may_be_typed_as_for_cluster_init(void **state)
+{
+    (void)state;
+    static const char *const good[] = {"10.0.0.102/24", "x@10.0.0.101/24; y@10.0.0.102 / 32",
+                                       "10.0.0.101/24,10.0.0.102/24, 10.0.0.103;10.0.0.104,"};
+    for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
+        assert_int_equal(load(good[i], NULL), STATUS_OK);
+        int index = floating_list_index(&settings.floating, slice_text("y"));
+        assert_int_equal(index, i > 0);
+        assert_string_equal(settings.floating.items[index].text, "10.0.0.102");
+        settings_close(&settings);
     }
 }
 
@@ -91,6 +111,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(unusable_settings_are_rejected),
+        cmocka_unit_test(addresses_may_be_typed_as_for_cluster_init),
         cmocka_unit_test(one_address_stands_for_all_groups),
         cmocka_unit_test(a_group_borrows_only_an_address_that_stays_on_its_hosts),
     };
