@@ -7,10 +7,13 @@
 #include "broker/host/floating/check_wire.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -51,6 +54,20 @@ static bool connect_node(int fd, unsigned port)
            connect(fd, (const struct sockaddr *)&node, size) == 0;
 }
 
+/* From 2.2.8 on, keepalived creates no tracked file at a reload. */
+static FILE *create(const char *path)
+{
+    static const char label[] = "system_u:object_r:keepalived_var_run_t:s0";
+    umask(S_IWGRP | S_IWOTH);
+    FILE *file = fopen(path, "wx");
+    if (file != NULL) {
+        // SELinux does not let keepalived read a file with the label of /run. A host that rejects
+        // this label has no such policy.
+        (void)fsetxattr(fileno(file), "security.selinux", label, sizeof label, 0);
+    }
+    return file;
+}
+
 /* Overwrites the number in place, at a fixed width. keepalived thus never reads an empty file, and
  * a full /run does no harm. */
 static bool store(const char *address, uint8_t priority)
@@ -58,6 +75,9 @@ static bool store(const char *address, uint8_t priority)
     char path[sizeof CHECK_FILE_PREFIX + INET_ADDRSTRLEN];
     snprintf(path, sizeof path, CHECK_FILE_PREFIX "%s", address);
     FILE *file = fopen(path, "r+");
+    if (file == NULL && errno == ENOENT) {
+        file = create(path);
+    }
     bool stored =
         file != NULL && fprintf(file, "%4d\n", priority == 0 ? CHECK_FILE_FAULT : priority - 1) > 0;
     if (file == NULL || fclose(file) != 0 || !stored) {

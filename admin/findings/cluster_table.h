@@ -215,7 +215,8 @@
     X(FLOATING_UNREACHABLE, "floating-unreachable", PROBLEM, "floating",                           \
       "{host} holds a floating address, but cannot be reached from here at {addresses}[: "         \
       "{errors}]",                                                                                 \
-      "Open these ports, and check that no other machine has the address. If the network does"     \
+      "Open these ports, and check that no other machine has the address. If keepalived.conf "     \
+      "has vrrp_strict, write keepalived's configuration again. If the network does"               \
       " not carry a moved address, as in most clouds, stop keepalived and remove "                 \
       "floatingAddresses.")                                                                        \
     X(FLOATING_MISSING, "floating-missing", WARNING, "floating",                                   \

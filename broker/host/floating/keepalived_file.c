@@ -4,6 +4,7 @@
 #include "broker/host/floating/check_wire.h"
 #include "broker/host/floating/floating_facts.h"
 #include "common/base/config.h"
+#include "common/base/crc32c.h"
 #include "common/base/file.h"
 #include "common/base/process/program_path.h"
 #include "common/net/interfaces.h"
@@ -12,9 +13,14 @@
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define FIRST_LINE "# Written by `raftmq-broker --write-keepalived`, which replaces any changes.\n"
+/* SELinux lets keepalived's checks reach another service only if they start from this directory. */
+#define SCRIPT_DIRECTORY "/usr/libexec/keepalived"
+#define SCRIPT SCRIPT_DIRECTORY "/" CHECK_PROGRAM
+#define SCRIPT_HEAD "#!/bin/sh\n" FIRST_LINE
 
 struct site {
     const struct settings *settings;
@@ -104,6 +110,38 @@ static bool find_nodes(struct site *site, const struct topology *topology)
     return true;
 }
 
+static bool write_script(const char *program)
+{
+    struct buf old = {0};
+    struct buf text = {0};
+    buf_printf(&text, SCRIPT_HEAD "exec '%s' \"$@\"\n", program);
+    bool ours = file_read(SCRIPT, CONFIG_FILE_MAX, &old) == STATUS_NOT_FOUND ||
+                slice_starts_with(buf_slice(&old), SCRIPT_HEAD);
+    // A running keepalived must never find the script without its mode.
+    bool written = ours && file_replace(SCRIPT ".next", buf_slice(&text)) == STATUS_OK &&
+                   chmod(SCRIPT ".next", 0755) == 0 && rename(SCRIPT ".next", SCRIPT) == 0;
+    buf_close(&old);
+    buf_close(&text);
+    return written;
+}
+
+/* Returns the path by which keepalived should start `program`. A link would not get the directory's
+ * label, and a copy would miss upgrades. */
+static const char *place_check(const char *program, struct buf *warning)
+{
+    if (access(SCRIPT_DIRECTORY, F_OK) != 0) {
+        return program;
+    }
+    if (write_script(program)) {
+        return SCRIPT;
+    }
+    buf_printf(warning,
+               "cannot replace " SCRIPT
+               "; if SELinux is enforcing, give %s the type keepalived_unconfined_script_exec_t",
+               program);
+    return program;
+}
+
 static bool put_check(const struct site *site, struct buf *out)
 {
     const struct floating_list *list = &site->settings->floating;
@@ -123,7 +161,7 @@ static bool put_check(const struct site *site, struct buf *out)
                           "# Fails as soon as the node is dead or frozen, and writes its "
                           "priorities to the tracked files.\n"
                           "vrrp_script raftmq {\n    script \"%s %u ",
-               path, site->settings->base.client_bind.port);
+               place_check(path, site->error), site->settings->base.client_bind.port);
     for (size_t i = 0; i < sizeof site->nodes.bits / sizeof site->nodes.bits[0]; i++) {
         buf_printf(out, "%" PRIx64 ",", site->nodes.bits[i]);
     }
@@ -144,6 +182,8 @@ static void put_instance(const struct site *site, const struct floating_address 
         "\ntrack_file raftmq_%u {\n    file " CHECK_FILE_PREFIX "%s\n    init_file %d\n}\n"
         "\nvrrp_instance raftmq_%u {\n    version 3\n    interface %s\n"
         "    virtual_router_id %u\n    priority 1\n    advert_int 0.2\n"
+        "    # vrrp_strict in an including file would block the address and forbid unicast.\n"
+        "    strict_mode off\n"
         "    # A host that was cut off may have announced the address before it gave it up.\n"
         "    garp_master_refresh 1\n"
         "    unicast_src_ip %s\n    check_unicast_src\n    unicast_peer {\n",
@@ -163,25 +203,36 @@ static void put_instance(const struct site *site, const struct floating_address 
                item->text, router);
 }
 
-static bool replace(const char *path, struct slice text, struct buf *error)
+/* Red Hat's package installs keepalived's sample as the configuration. */
+static bool is_sample(struct slice text)
+{
+    uint32_t crc = crc32c(0, text.data, text.size);
+    return (text.size == 3550 && crc == 0xE18AB180) || // Of 2.0 to 2.2.
+           (text.size == 3625 && crc == 0x0CEBCE1C);   // Of 2.3 and 2.4.
+}
+
+static bool cannot_write(const char *path, struct buf *error)
+{
+    buf_clear(error);
+    buf_printf(error, "cannot write %s; install keepalived, and run this command as root", path);
+    return false;
+}
+
+static bool may_replace(const char *path, struct buf *error)
 {
     struct buf old = {0};
     enum status status = file_read(path, CONFIG_FILE_MAX, &old);
-    bool foreign = old.size > 0 && !slice_starts_with(buf_slice(&old), FIRST_LINE);
+    bool foreign = old.size > 0 && !slice_starts_with(buf_slice(&old), FIRST_LINE) &&
+                   !is_sample(buf_slice(&old));
     buf_close(&old);
     if (foreign) {
         buf_printf(error,
-                   "%s has another configuration; use --write-keepalived=FILE, and add the line "
+                   "%s has another configuration; if that is only a sample, move it away; "
+                   "otherwise use --write-keepalived=FILE, and add the line "
                    "`include FILE` to it",
                    path);
-        return false;
     }
-    if (status == STATUS_IO || file_replace(path, text) != STATUS_OK) {
-        buf_printf(error, "cannot write %s; install keepalived, and run this command as root",
-                   path);
-        return false;
-    }
-    return true;
+    return status == STATUS_IO ? cannot_write(path, error) : !foreign;
 }
 
 bool keepalived_file_write(const struct settings *settings, const struct topology *topology,
@@ -193,11 +244,14 @@ bool keepalived_file_write(const struct settings *settings, const struct topolog
         buf_put_text(error, "floatingAddresses is not set; name the node's broker.conf with -c");
         return false;
     }
-    bool good = find_interface(&site) && find_nodes(&site, topology) && put_check(&site, &text);
+    bool good = find_interface(&site) && find_nodes(&site, topology) && may_replace(path, error) &&
+                put_check(&site, &text);
     for (size_t i = 0; good && i < settings->floating.count; i++) {
         put_instance(&site, &settings->floating.items[i], &text);
     }
-    good = good && replace(path, buf_slice(&text), error);
+    if (good && file_replace(path, buf_slice(&text)) != STATUS_OK) {
+        good = cannot_write(path, error);
+    }
     buf_close(&text);
     return good;
 }

@@ -154,7 +154,7 @@ export const CLUSTER_FINDINGS = {
     "在主机之间放行 VRRP（IP 协议 112），并在每台主机上运行 keepalived。"],
   "floating-unreachable": [
     "{host} 持有浮动地址，但从这里无法通过 {addresses} 访问[：{errors}]",
-    "开放这些端口，并确认没有其他机器使用该地址。如果网络不支持地址漂移（多数云平台如此），请停止 keepalived 并删除 floatingAddresses。"],
+    "开放这些端口，并确认没有其他机器使用该地址。如果 keepalived.conf 中有 vrrp_strict，请重新生成 keepalived 的配置。如果网络不支持地址漂移（多数云平台如此），请停止 keepalived 并删除 floatingAddresses。"],
   "floating-missing": [
     "floatingAddresses={setting} 中没有 {groups} 的地址",
     "在每个节点上更正名称或添加 GROUP@ADDRESS。然后依次重启节点，并重新生成 keepalived 的配置。"],

@@ -2,7 +2,9 @@
 
 import json
 import os
+import re
 import signal
+import time
 import unittest
 from pathlib import Path
 
@@ -14,8 +16,8 @@ from tests.testkit.cli.remedies import wait_gone
 from tests.testkit.cluster import wait_for
 from tests.testkit.clusters.secured import Signed
 from tests.testkit.codes import Request, Response
-from tests.testkit.hosts import floating
-from tests.testkit.hosts.floating import ADDRESSES, Keepalived
+from tests.testkit.hosts import floating, keepalived_releases
+from tests.testkit.hosts.floating import ADDRESSES, CONFIGURATION, Keepalived
 from tests.testkit.hosts.network import Network, http_probe, require
 from tests.testkit.paths import ROOT
 from tests.testkit.tier import LONG
@@ -26,8 +28,14 @@ NAMES = ("mq1", "mq2", "mq3")
 FIRST = ADDRESSES[0]
 
 
+def masters(route):
+    return tuple(each["brokerAddrs"]["0"].split(":")[0]
+                 for each in json.loads(route.body)["brokerDatas"])
+
+
 class Site(unittest.TestCase):
     options = ("-sfloatingMoveDelayMs=3000", "-sleaderProbationMaxMs=0")
+    release = staticmethod(keepalived_releases.installed)
 
     def start(self, addresses=()):
         self.network = self.enterContext(Network())
@@ -37,8 +45,9 @@ class Site(unittest.TestCase):
                                   options=floating.option(addresses) if addresses else ())
         self.secret = Path(self.network.credentials).read_text().split()[-1].strip("\"'")
         self.brokers = {}
+        self.nameservers = {}
         for node in self.nodes:
-            self.network.start_nameserver(node)
+            self.nameservers[node] = self.network.start_nameserver(node)
             self.start_broker(node)
         self.client.wait_healthy()
         self.client.create_topic("T")
@@ -54,9 +63,17 @@ class Site(unittest.TestCase):
         self.brokers[node].wait(60)
         self.start_broker(node)
 
-    def start_keepalived(self):
-        self.keepalived = {node: Keepalived(node) for node in self.nodes}
+    def change(self, nodes, addresses):
+        for node in nodes:
+            self.restart(node, f"floatingAddresses={addresses}")
+            wait_for("its return", lambda node=node: node.attempt(
+                *http_probe("127.0.0.1:10915", "/readyz")).returncode == 0, 60)
+
+    def start_keepalived(self, red_hat=False):
+        self.keepalived = {node: Keepalived(node, self.release()) for node in self.nodes}
         for each in self.keepalived.values():
+            if red_hat:
+                each.imitate_red_hat()
             each.configure()
         wait_gone(self.cli, "floating-missing")
         wait_gone(self.cli, "floating-too-few")
@@ -82,9 +99,7 @@ class Site(unittest.TestCase):
     def route(self):
         """The masters' hosts."""
         with self.connect(f"{self.nodes[0].address}:9876") as nameserver:
-            route = json.loads(nameserver.invoke(Request.GET_ROUTEINFO_BY_TOPIC,
-                                                 {"topic": "T"}).body)
-        return tuple(each["brokerAddrs"]["0"].split(":")[0] for each in route["brokerDatas"])
+            return masters(nameserver.invoke(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": "T"}))
 
     def wait_route(self, hosts):
         wait_for(f"a route to {hosts}", lambda: self.route() == hosts, 60)
@@ -172,6 +187,50 @@ class OneAddress(Site):
             stored = read_queue(self.connect(f"{node.address}:{port}"), "T", 0)
             self.assertEqual({each.body for each in stored}, {b"body"})
 
+    def routes_for(self, seconds, node):
+        """The masters' hosts in all routes of this time."""
+        hosts = set()
+        deadline = time.monotonic() + seconds
+        with wait_for("the nameserver", lambda: self.connect(f"{node.address}:9876")) as to:
+            while time.monotonic() < deadline + (0 if hosts else 60):
+                frame = to.invoke(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": "T"}, expect=None)
+                hosts.update(masters(frame) if frame.code == 0 else ())
+        return hosts
+
+    @pytest.mark.long
+    def test_it_stays_in_the_routes_when_a_server_returns(self):
+        self.start([FIRST])
+        self.start_keepalived()
+        first = self.nodes[0]
+        seen = {"thaw": set(), "nameserver": set()}
+        for _ in range(3):
+            node = self.holder()
+            self.brokers[node].send_signal(signal.SIGSTOP)
+            held = re.compile(rf"{self.holder(but=node).name} +held")
+            wait_for("its successor", lambda held=held: len(
+                held.findall(self.cli("cluster", "status"))) == 3, 60)
+            self.wait_served()
+            self.wait_route((FIRST,) * 3)
+            self.brokers[node].send_signal(signal.SIGCONT)
+            seen["thaw"] |= self.routes_for(2, first)
+            self.client.wait_healthy()
+        for _ in range(6):
+            self.nameservers[first].kill()
+            self.nameservers[first].wait(60)
+            self.nameservers[first] = self.network.start_nameserver(first)
+            seen["nameserver"] |= self.routes_for(1, first)
+        self.assertEqual(seen, {"thaw": {FIRST}, "nameserver": {FIRST}})
+
+    @pytest.mark.long
+    def test_it_stays_in_the_routes_of_a_former_holders_nameserver(self):
+        self.start([FIRST])
+        self.start_keepalived()
+        node = self.holder()
+        with floating.cut_off(node, self.nodes):
+            self.holder(but=node)
+            wait_for("the address", lambda: self.routes_for(1, node) == {FIRST})
+        self.assertEqual(self.routes_for(5, node), {FIRST})
+
     def test_a_running_cluster_adopts_it_and_gives_it_up(self):
         self.start()
         for node in self.nodes:
@@ -223,7 +282,7 @@ class AddressPerGroup(Site):
         directory = self.network.directory
         self.assertIn("--write-keepalived", self.client.cli(
             "node", "init", "mq4", "--from", f"{directory}/mq1", "-D", directory))
-        self.keepalived[new] = Keepalived(new)
+        self.keepalived[new] = Keepalived(new, self.release())
         self.assertIn("knows no other node", new.attempt(*self.keepalived[new].writer()).stderr)
         self.start_broker(new)
         self.nodes.append(new)
@@ -249,10 +308,7 @@ class AddressPerGroup(Site):
 
     def give_each_group_an_address(self):
         listed = ";".join(f"broker-{letter}@10.77.0.{101 + n}" for n, letter in enumerate("abcd"))
-        for node in self.nodes:
-            self.restart(node, f"floatingAddresses={listed}")
-            wait_for("its return", lambda node=node: node.attempt(
-                *http_probe("127.0.0.1:10915", "/readyz")).returncode == 0, 60)
+        self.change(self.nodes, listed)
         for each in self.keepalived.values():
             each.configure()
         wait_gone(self.cli, "floating-missing")
@@ -260,12 +316,99 @@ class AddressPerGroup(Site):
         self.expect()
 
 
+class Setup(Site):
+    @pytest.mark.long
+    def test_more_addresses_are_held_after_a_reload(self):
+        self.start([FIRST])
+        self.start_keepalived()
+        listed = "broker-a@{};broker-b@{};broker-c@{}".format(*ADDRESSES)
+        self.change(self.nodes, listed)
+        for each in self.keepalived.values():
+            each.configure()
+        self.wait_route(ADDRESSES)
+        self.expect()
+
+    def test_the_guide_works_with_the_files_of_red_hats_package(self):
+        self.start([FIRST])
+        self.start_keepalived(red_hat=True)
+        self.wait_served()
+        # The check replaces a missing file with one that SELinux would let keepalived read.
+        node = self.nodes[0]
+        tracked = Path(f"/proc/{node.pid}/root/run/raftmq-floating-{FIRST}")
+        tracked.unlink()
+        wait_for("the file", tracked.read_text)
+        self.assertIn(b":keepalived_var_run_t:", os.getxattr(tracked, "security.selinux"))
+
+    @pytest.mark.long
+    def test_a_strict_configuration_can_include_ours(self):
+        self.start([FIRST])
+        for node in self.nodes:
+            keepalived = Keepalived(node, self.release())
+            keepalived.imitate_red_hat("include /etc/keepalived/raftmq.conf\n")
+            keepalived.configure("--write-keepalived=/etc/keepalived/raftmq.conf")
+        self.wait_served()
+        self.expect()
+
+    @pytest.mark.long
+    def test_a_plain_list_means_the_same_as_one_with_groups(self):
+        self.start(ADDRESSES)
+        self.change(self.nodes[:1], floating.option(ADDRESSES)[1])
+        self.start_keepalived()
+        directory = self.network.directory
+        self.client.cli("node", "init", "mq4", "--from", f"{directory}/mq1", "-D", directory)
+        self.assertIn("=broker-a@{};broker-b@{};broker-c@{}\n".format(*ADDRESSES),
+                      Path(directory, "mq4/broker.conf").read_text())
+
+
 class Configuration(unittest.TestCase):
+    release = staticmethod(keepalived_releases.installed)
+
+    def first_host(self):
+        network = self.enterContext(Network())
+        host = network.add("mq1")
+        network.init_cluster(*NAMES, options=floating.option([FIRST]))
+        network.publish("mq2", "10.77.0.22")
+        network.publish("mq3", "10.77.0.23")
+        return host, Keepalived(host, self.release())
+
+    def test_the_sample_is_replaced_only_while_it_is_unchanged(self):
+        host, keepalived = self.first_host()
+        keepalived.imitate_red_hat("# Mine\n")
+        self.assertIn("has another configuration", host.attempt(*keepalived.writer()).stderr)
+        self.assertIn("# Mine", host.run("cat", CONFIGURATION))
+        self.assertEqual(host.run("ls", "/usr/libexec/keepalived"), "")
+        keepalived.imitate_red_hat()
+        host.run(*keepalived.writer())
+        self.assertNotIn("virtual_server", host.run("cat", CONFIGURATION))
+
+    def test_the_check_starts_from_where_selinux_permits_it(self):
+        host, keepalived = self.first_host()
+        script = "/usr/libexec/keepalived/raftmq-keepalived-check"
+        host.run("mkdir", "/usr/libexec/keepalived")
+        for _ in range(2):
+            host.run(*keepalived.writer())
+            self.assertIn(f'script "{script} ', host.run("cat", CONFIGURATION))
+        self.assertIn("no node with", host.attempt(script, "10911", "e,", FIRST).stderr)
+        host.run(*keepalived.release.command, "--config-test")
+
+        host.run("tee", script, text="# Mine\n")
+        self.assertIn("SELinux", host.attempt(*keepalived.writer()).stderr)
+        self.assertEqual(host.run("cat", script), "# Mine\n")
+        self.assertNotIn(script, host.run("cat", CONFIGURATION))
+
+    def test_a_mistyped_group_is_named(self):
+        host, keepalived = self.first_host()
+        for action in "--check-config", "--write-keepalived":
+            done = host.attempt(*keepalived.writer(), action,
+                                "-sfloatingAddresses=broker-a@{};brokr-b@{}".format(*ADDRESSES))
+            self.assertEqual((done.returncode, done.stderr.count("unknown broker group")), (0, 1))
+            self.assertIn("brokr-b", done.stderr)
+
     def test_the_host_rejects_what_cannot_work(self):
         with Network() as network:
             host = network.add("mq1")
             network.init_cluster(*NAMES, options=floating.option([FIRST]))
-            keepalived = Keepalived(host)
+            keepalived = Keepalived(host, self.release())
 
             def rejects(text, *options):
                 done = host.attempt(*keepalived.writer(), *options)
@@ -282,9 +425,29 @@ class Configuration(unittest.TestCase):
             rejects("gateway", "-sfloatingAddresses=10.77.0.1")
             rejects("is not set", "-sfloatingAddresses=")
             host.run(*keepalived.writer())
-            host.run("keepalived", "--config-test")
-            host.run("tee", "/etc/keepalived/keepalived.conf", text="global_defs {}\n")
+            host.run(*keepalived.release.command, "--config-test")
+            host.run("tee", CONFIGURATION, text="global_defs {}\n")
             rejects("has another configuration")
+
+
+@pytest.mark.long
+class OneAddressWithOtherKeepalived(OneAddress):
+    release = staticmethod(keepalived_releases.other)
+
+
+@pytest.mark.long
+class AddressPerGroupWithOtherKeepalived(AddressPerGroup):
+    release = staticmethod(keepalived_releases.other)
+
+
+@pytest.mark.long
+class SetupWithOtherKeepalived(Setup):
+    release = staticmethod(keepalived_releases.other)
+
+
+@pytest.mark.long
+class ConfigurationWithOtherKeepalived(Configuration):
+    release = staticmethod(keepalived_releases.other)
 
 
 class LoadBalancer(Site):

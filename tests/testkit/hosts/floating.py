@@ -3,9 +3,11 @@
 import contextlib
 import signal
 
+from tests.testkit.hosts.keepalived_releases import installed
 from tests.testkit.hosts.network import require
 
 ADDRESSES = ("10.77.0.101", "10.77.0.102", "10.77.0.103")
+CONFIGURATION = "/etc/keepalived/keepalived.conf"
 
 
 def option(addresses):
@@ -14,25 +16,35 @@ def option(addresses):
 
 
 class Keepalived:
-    """The distribution's keepalived on one host, with a private /run and /etc/keepalived."""
+    """keepalived on one host, with a private /run, /etc/keepalived and /usr/libexec."""
 
-    def __init__(self, host):
-        require("keepalived")
+    def __init__(self, host, release=None):
+        self.release = release or installed()
         self.host = host
         self.process = None
-        for directory in "/run", "/etc/keepalived":
+        packaged = {file.name: file.read_text()  # 2.3 does not start without this file.
+                    for file in self.release.sample.parent.glob("*.config-opts")}
+        for directory in "/run", "/etc/keepalived", "/usr/libexec":
             host.run("mount", "-n", "-t", "tmpfs", "-o", "mode=755", "none", directory)
+        for name, text in packaged.items():
+            host.run("tee", f"/etc/keepalived/{name}", text=text)
+
+    def imitate_red_hat(self, more=""):
+        """Installs the files of its package, with more lines in the sample configuration."""
+        self.host.ip("route flush exact 0/0")  # The sample names foreign servers.
+        self.host.run("mkdir", "-p", "/usr/libexec/keepalived")
+        self.host.run("tee", CONFIGURATION, text=self.release.sample.read_text() + more)
 
     def writer(self):
         return ("raftmq-broker", "--write-keepalived", "-c",
                 f"{self.host.network.directory}/{self.host.name}/broker.conf")
 
-    def configure(self):
+    def configure(self, *options):
         """The guide's step: writes the configuration, and reloads or starts keepalived."""
-        self.host.run(*self.writer())
+        self.host.run(*self.writer(), *options)
         if self.process is None:
-            self.process = self.host.start("keepalived", "--dont-fork", "--log-console",
-                                           "--no-syslog")
+            self.process = self.host.start(*self.release.command, "--vrrp", "--dont-fork",
+                                           "--log-console", "--no-syslog")
         else:
             self.process.send_signal(signal.SIGHUP)
 
