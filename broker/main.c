@@ -10,6 +10,7 @@
 #include "broker/host/floating/keepalived_file.h"
 #include "broker/host/node.h"
 #include "broker/host/node_view.h"
+#include "broker/host/tickler.h"
 #include "broker/http/service.h"
 #include "common/base/buf.h"
 #include "common/base/config.h"
@@ -285,6 +286,7 @@ static int serve(const struct options *options, struct settings *settings, struc
     struct grpc_service *grpc;
     struct mirror_thread *mirror = NULL;
     struct address_watcher *watcher;
+    struct tickler *tickler = NULL;
     struct node_view *view = NULL;
     int signal_number;
     // HTTP starts first and stops last, so that probes get a response during a long recovery.
@@ -296,7 +298,9 @@ static int serve(const struct options *options, struct settings *settings, struc
     if (grpc_service_start(settings, board, http_service_gateway_stats(http), &grpc) != STATUS_OK ||
         mirror_thread_start(settings, board, http_service_mirror_stats(http), &mirror) !=
             STATUS_OK ||
+        tickler_start(settings, board, &tickler) != STATUS_OK ||
         address_watcher_start(settings, board, &watcher) != STATUS_OK) {
+        tickler_stop(tickler);
         mirror_thread_stop(mirror);
         grpc_service_stop(grpc);
         node_stop(node);
@@ -321,6 +325,7 @@ static int serve(const struct options *options, struct settings *settings, struc
     notify_supervisor(log, "STOPPING=1");
     log_info(log, "stopping", "signal=%d", signal_number);
     address_watcher_stop(watcher);
+    tickler_stop(tickler);
     mirror_thread_stop(mirror);
     grpc_service_stop(grpc);
     node_stop(node);

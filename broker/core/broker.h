@@ -87,6 +87,8 @@ struct broker_ports {
     void (*describe)(void *context, struct buf *out);
     /* Respond to REQUEST_RAFTMQ_DIAGNOSE later: STATUS_PENDING or STATUS_BUSY. May be NULL. */
     enum status (*diagnose)(void *context, const struct reply_to *to);
+    /* As node_connections_report(). May be NULL. */
+    enum status (*report_connections)(void *context, struct slice cursor, struct buf *out);
     /* Where frames for the leader go: NULL if there is no connection to it (now). */
     struct buf *(*leader_out)(void *context);
     void (*leader_flush)(void *context);
@@ -224,7 +226,6 @@ struct broker {
     uint64_t led_since_ms; /* Monotonic. */
     uint64_t expired_ms;   /* Monotonic time of the last look for silent clients. */
     uint64_t ticked_ms;
-    uint64_t nudge_until_ms; /* Monotonic; see consumer_nudges_begin(). */
     /* The floating IPv4 address at which this replica wants clients; 0: none. */
     uint32_t floating_address;
     uint64_t drained_ms; /* Monotonic; 0 unless it hands clients over (handover.h). */

@@ -237,6 +237,8 @@ static void on_close(struct conn *conn, enum status why)
         if (conn_mishap(conn, &event)) {
             node_board_post_mishap(service->board, &event);
         }
+        node_connections_remove(node_board_signals(service->board)->connections,
+                                connection->ticket);
         service->connection_count--;
         descriptor_return_client();
         http2_close(connection);
@@ -269,8 +271,10 @@ static void on_pending(struct listener *listener)
         conn_set_context(conn, connection);
         if (settings->floating.count > 0) {
             conn_end_inherited_pause(conn);
-            connection->dialed =
-                floating_list_match(&settings->floating, conn_dialed_address(conn));
+            const struct host own = {.address = conn_dialed_address(conn), .port = listener->port};
+            connection->dialed = floating_list_match(&settings->floating, own.address);
+            connection->ticket = node_connections_add(
+                node_board_signals(service->board)->connections, own, conn_peer(conn));
         }
         return;
     }
@@ -455,6 +459,9 @@ enum status grpc_service_start(const struct settings *settings, struct node_boar
                   "address=%s; free the port or change grpcServerPort", host_text(host, address));
         service_free(service);
         return status;
+    }
+    if (settings->floating.count > 0) {
+        listener_allow_tickles(&service->listener);
     }
     log_info(&service->log, "listening for gRPC clients", "address=%s", host_text(host, address));
     start_gateway(service, settings, stats);

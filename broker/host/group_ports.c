@@ -261,6 +261,12 @@ static void port_ask_broker(void *context, struct host peer, struct command *req
     peer_calls_ask(host->broker_calls, peer, request, done, done_context);
 }
 
+static enum status port_report_connections(void *context, struct slice cursor, struct buf *out)
+{
+    struct group_host *host = context;
+    return node_connections_report(host->signals->connections, cursor, out);
+}
+
 static void port_turn_again(void *context)
 {
     struct group_host *host = context;
@@ -321,6 +327,7 @@ void group_ports_init(struct group_host *host)
         .storage = port_storage,
         .describe = port_describe,
         .diagnose = group_diagnose,
+        .report_connections = port_report_connections,
         .leader_out = port_leader_out,
         .leader_flush = port_leader_flush,
         .register_soon = port_register_soon,

@@ -47,12 +47,15 @@ struct node_board *node_board_new(const struct settings *settings, bool monitore
     ASSERT(failed == 0);
     board->newest = node_view_new(settings, NULL);
     board->monitored = monitored;
+    board->signals.connections =
+        node_connections_new(&settings->floating, &board->signals.floating);
     return board;
 }
 
 void node_board_free(struct node_board *board)
 {
     node_view_release(board->newest);
+    node_connections_free(board->signals.connections);
     uv_mutex_destroy(&board->lock);
     free(board);
 }

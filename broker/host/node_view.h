@@ -4,6 +4,7 @@
 #ifndef BROKER_HOST_NODE_VIEW_H
 #define BROKER_HOST_NODE_VIEW_H
 
+#include "broker/host/clients/node_connections.h"
 #include "broker/host/rules/floating_signals.h"
 #include "broker/host/rules/replica_plan.h"
 #include "broker/host/storage/run_history.h"
@@ -44,7 +45,8 @@ struct node_signals {
     _Atomic uint64_t grpc_topics_max;
     _Atomic uint64_t https_expiry_ms; /* See http_options.expiry_ms. */
     struct floating_signals floating;
-    struct run_history runs; /* Set before the groups start. */
+    struct node_connections *connections; /* Owned by the board. */
+    struct run_history runs;              /* Set before the groups start. */
 };
 
 struct node_board;

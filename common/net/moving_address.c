@@ -70,3 +70,37 @@ void conn_end_inherited_pause(struct conn *conn)
 {
     drop_packets(&conn->tcp, false);
 }
+
+void listener_allow_tickles(struct listener *listener)
+{
+    const int on = 1;
+    set_option(&listener->tcp, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
+}
+
+static union socket_address ipv4_address(struct host host)
+{
+    return (union socket_address){.v4 = {.sin_family = AF_INET,
+                                         .sin_port = htons((uint16_t)host.port),
+                                         .sin_addr = {htonl(host.address)}}};
+}
+
+int connection_tickle(struct host own, struct host client)
+{
+    const int on = 1;
+    const struct linger none = {.l_onoff = 1};
+    const union socket_address from = ipv4_address(own);
+    const union socket_address to = ipv4_address(client);
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0) {
+        return errno;
+    }
+    bool sent =
+        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+        setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) == 0 &&
+        setsockopt(fd, SOL_SOCKET, SO_LINGER, &none, sizeof none) == 0 &&
+        bind(fd, &from.any, sizeof from.v4) == 0 &&
+        (connect(fd, &to.any, sizeof to.v4) == 0 || errno == EINPROGRESS || errno == ECONNREFUSED);
+    int error = sent ? 0 : errno;
+    close(fd); // The kernel needs no socket to respond to the ACK with a reset.
+    return error;
+}

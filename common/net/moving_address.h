@@ -22,4 +22,14 @@ void listener_pause(struct listener *listener, bool paused);
 /* Call for each connection of such a listener, because it may have inherited the pause. */
 void conn_end_inherited_pause(struct conn *conn);
 
+/* Lets connection_tickle() use the listener's port. A second server still cannot open that port,
+ * because listener_open() does not ask to share it. */
+void listener_allow_tickles(struct listener *listener);
+
+/* Sends one SYN from `own` to `client`, both IPv4. If the client still has that connection with
+ * another host, it responds with an ACK, and this host's kernel resets it. Does not block; any
+ * thread. Returns 0 or an errno. EADDRNOTAVAIL means that nothing was sent, because this host has
+ * that very connection or lacks the address. */
+int connection_tickle(struct host own, struct host client);
+
 #endif

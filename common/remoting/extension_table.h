@@ -107,6 +107,9 @@
         "`rmqHost`; optional `rmqShortcut`",                                                       \
         "From a gRPC gateway to any replica: the connection becomes that client's and loses "      \
         "its node rights. A leader returns `rmqShortcut` if it takes a second connection")         \
+    SERVED(CONNECTIONS, 7155, HERE, ACL_ALL, NODE, NOTHING, REQ_IN_RECORD, process_conn_report,    \
+        "body: a cursor of `connection_wire.h`",                                                   \
+        "Returns the changes among the node's connections to floating addresses")                  \
     SERVED(CHANNEL_STALLED, 7159, HERE, ACL_ALL, NODE, NOTHING, 0, process_channel_stalled,        \
         "`channel`, `on`",                                                                         \
         "Oneway: that client does not read, or reads again")                                       \

@@ -100,7 +100,7 @@ LEVELS = {
     "broker/machine/": ["items identity", "operations state", "paged", "runs", "segments",
                         "queues", "consumers delays", "transactions", "metadata retention",
                         "lite tiering", "mirror backup"],
-    "broker/host/": ["rules storage links clients", "health floating", "members",
+    "broker/host/": ["rules storage links", "clients", "health floating", "members",
                      "recovery backup", "restore monitor", "standby"],
     "broker/grpc/": ["format links", "transport deliveries", "sessions", "methods"],
     "broker/mirror/": ["links", "copy", "pending follow", "cutover"],

@@ -4,18 +4,13 @@
 
 enum { NUDGES_PER_SECOND_MAX = 1000 };
 
-void consumer_nudges_begin(struct broker *broker)
-{
-    broker->nudge_until_ms = clock_monotonic_ms(broker->ports->clock) + NUDGE_SPAN_MS;
-}
-
 void consumer_nudges_tick(struct broker *broker)
 {
     // An election counts only behind a load balancer. Other consumers would reach the same node.
     bool balanced = broker->group->stable_host.port != 0;
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
     bool elected = balanced && broker_leads(broker) && now - broker->led_since_ms < NUDGE_SPAN_MS;
-    if (!elected && now >= broker->nudge_until_ms) {
+    if (!elected) {
         return;
     }
     uint64_t period_ms =

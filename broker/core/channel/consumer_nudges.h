@@ -11,9 +11,6 @@ struct broker;
 
 enum { NUDGE_PERIOD_MS = 250, NUDGE_SPAN_MS = 10000 };
 
-/* Nudges from now on, leader or not. Call when this host has got a floating address: its kernel
- * resets an old connection as soon as the consumer writes to it. */
-void consumer_nudges_begin(struct broker *broker);
 void consumer_nudges_tick(struct broker *broker);
 
 #endif

@@ -19,6 +19,14 @@ enum status process_diagnose(struct broker *broker, struct request *request)
                                    : ports->diagnose(ports->context, &request->to);
 }
 
+enum status process_conn_report(struct broker *broker, struct request *request)
+{
+    const struct broker_ports *ports = broker->ports;
+    return ports->report_connections == NULL
+               ? STATUS_NOT_SUPPORTED
+               : ports->report_connections(ports->context, request->command->body, &request->body);
+}
+
 enum status process_topology(struct broker *broker, struct request *request)
 {
     if (broker->topology == NULL) {

@@ -23,6 +23,7 @@ struct client_conn {
     struct conn *conn;
     struct channel *channel;
     floating_set dialed;       /* The floating address that its client dialed, if any. */
+    connection_ticket ticket;  /* In the node's list of such connections. */
     struct heap_node ordinary; /* Unlinked in a reserved place. */
     size_t *application_count; /* The one of host->clients that it counts in; NULL: none. */
 };
@@ -205,6 +206,7 @@ static void on_conn_close(struct conn *conn, enum status why)
     if (conn_mishap(conn, &event)) {
         group_clients_note_mishap(host, &event);
     }
+    node_connections_remove(host->signals->connections, client->ticket);
     host->clients.count--;
     heap_remove(&host->clients.ordinary, &client->ordinary);
     if (host->clients.ordinary.count == 0) {
@@ -275,7 +277,9 @@ void group_on_pending(struct listener *listener)
     client->conn = conn;
     if (host->settings->floating.count > 0) {
         conn_end_inherited_pause(conn);
-        client->dialed = floating_list_match(&host->settings->floating, conn_dialed_address(conn));
+        const struct host own = {.address = conn_dialed_address(conn), .port = listener->port};
+        client->dialed = floating_list_match(&host->settings->floating, own.address);
+        client->ticket = node_connections_add(host->signals->connections, own, conn_peer(conn));
     }
     list_append(&host->clients.connections, &client->link);
     if (ordinary) {
@@ -314,6 +318,9 @@ enum status group_clients_open(struct group_host *host)
         log_error(&host->log, "cannot listen for clients", "address=%s: %s",
                   host_text(address, text), advice);
         return status;
+    }
+    if (host->settings->floating.count > 0) {
+        listener_allow_tickles(&host->clients.listener);
     }
     return STATUS_OK;
 }

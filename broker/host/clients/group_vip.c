@@ -3,6 +3,7 @@
 #include "broker/core/config/settings_nameservers.h"
 #include "broker/core/config/settings_record.h"
 #include "broker/host/group_internal.h"
+#include "common/net/moving_address.h"
 
 enum { VIP_DISTANCE = 2 };
 
@@ -67,5 +68,7 @@ void group_open_vip(struct group_host *host)
         log_info(&host->log, "not listening on the VIP port",
                  "port=%u reason=%s; clients need vipChannelEnabled=false", address.port,
                  configured ? "configured for another use" : "in use");
+    } else if (host->settings->floating.count > 0) {
+        listener_allow_tickles(&host->clients.vip_listener);
     }
 }

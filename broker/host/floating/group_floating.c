@@ -1,6 +1,5 @@
 #include "broker/host/floating/group_floating.h"
 
-#include "broker/core/channel/consumer_nudges.h"
 #include "broker/host/floating/floating_facts.h"
 #include "broker/host/group_internal.h"
 #include "common/base/config.h"
@@ -54,9 +53,6 @@ void group_floating_tick(struct group_host *host, bool ready, uint64_t grace_ms,
         broker->floating_address = offer;
         registrar_soon(host->registrar);
     }
-    if ((duties.offered & ~host->floating.held) != 0) {
-        consumer_nudges_begin(broker);
-    }
     floating_set lost = duties.yielded | (duties.gone & host->floating.held);
     if ((duties.closing | lost) != 0 || host->clients.paused) {
         group_clients_dismiss(host, duties.closing, lost);
@@ -87,6 +83,7 @@ void group_floating_describe(const struct group_host *host, struct json_writer *
     json_member_text(json, "state", slice_text(holding_state_name(group_floating_state(host))));
     json_member_text(json, "keepalived",
                      slice_text(keepalived[host->signals->floating.keepalived]));
+    json_member_int(json, "peerConnections", host->signals->floating.peer_connections);
     if (own >= 0) {
         json_member_int(json, "absentGroups",
                         floating_facts(host->settings, host->view, (size_t)own, 0).absent);

@@ -18,6 +18,8 @@ struct floating_signals {
     _Atomic floating_set held;
     _Atomic uint64_t looked_ms; /* The monotonic time at which `held` was true. */
     _Atomic bool gateway_busy;  /* The gateway writes this; see holding_facts.busy. */
+    /* The tickler writes this: how many of its peers' connections it knows. */
+    _Atomic uint32_t peer_connections;
 };
 
 /* A replica writes this on each tick, for the address watcher. */
