@@ -7,7 +7,8 @@ import unittest
 import pytest
 
 from tests.testkit.scenarios.failover_clients import GRPC, REMOTING, History
-from tests.testkit.scenarios.failover_run import run
+from tests.testkit.scenarios.failover_report import records_of, report
+from tests.testkit.scenarios.failover_run import Fault, Outcome, run
 from tests.testkit.scenarios.failover_sites import FAULTS
 
 pytestmark = pytest.mark.exclusive
@@ -28,6 +29,24 @@ class Audit(unittest.TestCase):
         self.assertEqual(history.pauses(1.2, 4), {"keyed": 6.5, "orderly": 8.5})
         self.assertEqual(history.pauses(4, 6), {"keyed": 0.5, "orderly": math.inf})
         self.assertEqual(history.stalled(0), ["keyed"])
+
+    def test_a_gap_ends_with_any_delivery_to_the_push_consumer(self):
+        history = History(["plain", "keyed"])
+        for now, body in (1, "plain:0"), (3, "keyed:0"), (6, "plain:2"), (30, "plain:1"):
+            history.note(now, "got", body)
+        self.assertEqual([history.gap(2, 5), history.gap(2, 7), history.gap(31, 33)], [4, 24, 2])
+
+    def test_the_report_has_the_usual_and_the_worst_pause(self):
+        client, history = REMOTING[0], History(["plain"])
+        history.note(0, "sent", "plain:0")
+        faults = [Fault(kind, 0, 1, [], [(client, "push")] if push > 75 else [],
+                        pauses={client: {"push": push, "orderly": 2}})
+                  for kind, push in (("kill", 1), ("kill", 2.5), ("silent", 76))]
+        outcome = Outcome(faults, {client: history}, {client: history.audit([])})
+        text = report([*records_of("floating", outcome)])
+        self.assertIn("| Java: consumers | 2.5 (over 76) |", text)
+        self.assertIn("| 3 s | 2 of 3 (66 %) | 2 of 2 (100 %) | 0 of 1 (0 %) |", text)
+        self.assertIn("NOT clean", text)
 
 
 @pytest.mark.long

@@ -105,6 +105,14 @@ class History:
                                                    self.got.get(body, math.inf) - self.sent[body])
         return found
 
+    def gap(self, start, end):
+        """The longest that the push consumer got nothing, from `start` to a delivery after `end`.
+        Unlike its pause, this leaves out single messages that come late."""
+        times = [at for body, at in list(self.got.items())
+                 if at > start and body.startswith(("plain:", "transaction:"))]
+        return max(after - before for before, after in itertools.pairwise([start, *times, end])
+                   if before < end)
+
     def _overtaken(self, bodies):
         highest = [0] * KEYS
         for body in bodies:
