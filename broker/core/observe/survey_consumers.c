@@ -203,13 +203,34 @@ static void put_modes(struct json_writer *json, const struct membership *a,
     json_end(json, ']');
 }
 
+/* A remoting push consumer's heartbeat does not say that it pops when the broker tells it to. */
+static bool is_told_to_pop(const struct survey *survey, const struct members *members)
+{
+    bool all = true;
+    MAP_FOREACH(node, &members->group->subscriptions)
+    {
+        all &= topic_is_retry(node->key) ||
+               machine_mode_find(survey->broker->machine, members->name, node->key).mode ==
+                   REQUEST_MODE_POP;
+    }
+    return all && members->group->subscriptions.count > 0;
+}
+
+static bool pops(const struct membership *member, bool told)
+{
+    return member->habits.mode == CONSUMES_BY_POP ||
+           (told && member->habits.mode == CONSUMES_BY_PUSH);
+}
+
 static void survey_habits(struct survey *survey, const struct members *members)
 {
     const struct membership *first = members->all[0];
+    bool told = members->count > 1 && is_told_to_pop(survey, members);
     for (size_t i = 1; i < members->count; i++) {
         const struct membership *other = members->all[i];
         bool same_mode = first->habits.mode == other->habits.mode ||
-                         (divides_queues(first) && divides_queues(other));
+                         (divides_queues(first) && divides_queues(other)) ||
+                         (pops(first, told) && pops(other, told));
         if (!coexist(first, other) ||
             (same_mode && !subscribe_differently(&first->habits, &other->habits))) {
             continue;
