@@ -213,6 +213,7 @@ static json_t *totals_of(enum observation_kind kind, const json_t *observations)
         json_object_foreach(json_array_get(observations, i), key, value)
         {
             bool adds = strcmp(key, "messages") == 0 || strcmp(key, "queueCount") == 0 ||
+                        strcmp(key, "finished") == 0 ||
                         (strcmp(key, "count") == 0 && kind != OBSERVED_CONSUMERS_CHURN);
             json_int_t known = json_member_number(totals, key);
             json_int_t number = json_integer_value(value);
@@ -260,20 +261,36 @@ static bool is_unanimous(const struct judge *judge, const char *subject, const j
 
 /* Returns true if the consumer group may be merely slow rather than stuck. A slow consumer leaves
  * some queues standing while it works on others, possibly in another broker group. */
-static bool may_be_slow(const struct judge *judge, const char *group)
+static bool may_be_slow(const struct judge *judge, const char *group, const json_t *totals)
 {
-    return !judge->complete || is_truncated(judge, OBSERVED_CATCHING_UP) ||
-           json_object_get(judge->subjects[OBSERVED_CATCHING_UP], group) != NULL;
+    const json_t *signs = json_object_get(judge->subjects[OBSERVED_CATCHING_UP], group);
+    bool slow = !judge->complete;
+    for (size_t i = 0; i < json_array_size(signs); i++) {
+        const json_t *explains = json_object_get(json_array_get(signs, i), "explainsMs");
+        slow |= explains == NULL ||
+                json_integer_value(explains) >= json_member_number(totals, "stillMs");
+    }
+    return slow;
 }
 
 /* One broker group's certainty suffices, since a new leader in another starts its clocks anew. */
-static bool is_tentative(const json_t *observations)
+static bool are_early(const json_t *observations)
 {
     bool all = true;
     for (size_t i = 0; i < json_array_size(observations); i++) {
         all &= json_is_true(json_object_get(json_array_get(observations, i), FINDING_TENTATIVE));
     }
     return all;
+}
+
+static bool is_tentative(const struct judge *judge, enum observation_kind kind,
+                         const json_t *observations, const json_t *totals)
+{
+    if (kind == OBSERVED_RETRY_STORM) { // Some applications put each message off once.
+        return json_member_number(totals, "count") / 2 <= json_member_number(totals, "finished");
+    }
+    return are_early(observations) ||
+           (kind == OBSERVED_QUEUE_STUCK && is_truncated(judge, OBSERVED_CATCHING_UP));
 }
 
 static bool holds(const struct judge *judge, enum observation_kind kind, const char *subject,
@@ -284,14 +301,15 @@ static bool holds(const struct judge *judge, enum observation_kind kind, const c
     case OBSERVED_CATCHING_UP:
         return false;
     case OBSERVED_QUEUE_STUCK:
-        return !may_be_slow(judge, subject);
+        return !may_be_slow(judge, subject, totals);
     case OBSERVED_QUEUE_UNCONSUMED:
         // A consumer that fetches when it is ready takes nothing more while it is busy.
-        if (is_tentative(observations)) {
-            return !may_be_slow(judge, subject) &&
+        if (are_early(observations)) {
+            return !may_be_slow(judge, subject, totals) &&
                    json_object_get(judge->subjects[OBSERVED_QUEUE_STUCK], subject) == NULL;
         }
-        return !json_is_true(json_object_get(first, "pops")) || !may_be_slow(judge, subject);
+        return !json_is_true(json_object_get(first, "pops")) ||
+               !may_be_slow(judge, subject, totals);
     case OBSERVED_CONSUMER_LAG:
         return json_member_number(totals, "messages") >= LAG_MIN;
     case OBSERVED_RETRY_STORM:
@@ -322,7 +340,7 @@ static void conclude(const struct judge *judge, enum observation_kind kind, json
     json_object_foreach(subjects, subject, observations)
     {
         json_t *totals = totals_of(kind, observations);
-        bool tentative = is_tentative(observations);
+        bool tentative = is_tentative(judge, kind, observations, totals);
         if (kind == OBSERVED_PRODUCER_GROUP_SHARED) {
             // Scripts of release 0.5 read the strength of the evidence under this name.
             json_object_set(totals, "samples", json_object_get(totals, "count"));
@@ -336,7 +354,9 @@ static void conclude(const struct judge *judge, enum observation_kind kind, json
             json_t *evidence = json_array_get(observations, i);
             json_object_update(evidence, totals);
             drop_repeated_clients(json_object_get(evidence, "clients"), hosts);
-            if (!tentative) {
+            if (tentative) {
+                json_object_set_new(evidence, FINDING_TENTATIVE, json_true());
+            } else {
                 json_object_del(evidence, FINDING_TENTATIVE);
             }
             if (!hot) {

@@ -51,8 +51,9 @@
       "group {group} has not got past one message in {queues} for {stillMs}; backlog: "            \
       "{messages}[; clients: {clients}]",                                                          \
       "[That is normal if a message takes so long, or the application commits rarely. "            \
-      "{tentative}]Look for a listener that hangs or keeps failing, with a thread dump and the "   \
-      "consumer's log. The number after @ is the message's offset.")                               \
+      "{tentative}]Check that the application commits or acknowledges, and look for a listener "   \
+      "that hangs or keeps failing, with a thread dump and the consumer's log. The number after"   \
+      " @ is the message's offset.")                                                               \
     X(QUEUE_HOT, "queue-hot", NOTE, "application",                                                 \
       "group {group} is {messages} messages behind, and {queue} has most of the topic's "          \
       "messages in its broker group[; clients: {clients}]",                                        \
@@ -74,9 +75,11 @@
       "consumers can skip messages. Otherwise the application has set a wrong offset, and this "   \
       "finding ends an hour after it last did.")                                                   \
     X(RETRY_STORM, "retry-storm", WARNING, "application",                                          \
-      "the consumers of group {group} fail on most deliveries from {topics}: {count} were sent "   \
-      "back or not acknowledged in the last minute[; clients: {clients}]",                         \
-      "Look for the error in their logs before the messages become dead letters.")                 \
+      "the consumers of group {group} fail on many deliveries from {topics}: at least {count} "    \
+      "were sent back or not acknowledged in time in the last minute[; clients: {clients}]",       \
+      "[That is normal if they put messages off on purpose. {tentative}]Look for the error in "    \
+      "the log of each consumer before the messages become dead letters. A consumer that pops "    \
+      "must also acknowledge within its invisible time, or extend that.")                          \
     X(DEAD_LETTERS, "dead-letters", WARNING, "application",                                        \
       "group {group} has dead letters; unresolved: up to {count}",                                 \
       "Examine them with `raftmq dlq show {group}`. Then redeliver them with `raftmq dlq replay "  \

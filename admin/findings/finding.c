@@ -177,6 +177,8 @@ static bool fold(const json_t *candidates, const json_t *finding)
         for (size_t i = 0; i < count; i++) {
             json_t *cause = json_array_get(candidates, i);
             if (finding_has_code(cause, folds[f].cause) &&
+                !json_is_true(
+                    json_object_get(json_object_get(cause, "evidence"), FINDING_TENTATIVE)) &&
                 (folds[f].key == NULL || share(finding, cause, folds[f].key))) {
                 absorb(cause, finding);
                 explained = true;

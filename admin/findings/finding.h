@@ -51,7 +51,7 @@ enum finding_code {
 };
 
 /* If this member of its evidence is true, a finding is only a note so far: a correct application
- * could cause the same. */
+ * could cause the same. No symptom is folded into it. */
 #define FINDING_TENTATIVE "tentative"
 
 enum { FINDING_LIST_MAX = 64 }; /* The most items in a list of a finding's evidence. */

@@ -60,6 +60,7 @@ static const struct {
     {FINDING_CONSUMER_LAG, LAGGING},
     {FINDING_QUEUE_HOT, LAGGING},
     {FINDING_DEAD_LETTERS, DEAD_LETTERS},
+    {FINDING_FILTER_MATCHES_NOTHING, ONLINE},
 };
 
 bool group_state_exists(const char *word)
@@ -177,6 +178,12 @@ static enum state state_by_figures(const json_t *group, const struct own_finding
     return late ? LAGGING : !own->complete ? UNKNOWN : tracked ? HEALTHY : ONLINE;
 }
 
+/* What a finding means while it is only a note. */
+static enum state milder(enum state state)
+{
+    return state == STUCK ? LAGGING : state == FAILING ? RETRYING : state;
+}
+
 size_t group_state_judge(json_t *group, const struct own_findings *own)
 {
     json_t *findings = own_findings_of_group(own, json_member_word(group, "group"));
@@ -191,7 +198,7 @@ size_t group_state_judge(json_t *group, const struct own_findings *own)
         for (size_t k = 0; k < json_array_size(symptoms); k++) {
             meant = with_code(meant, json_array_get(symptoms, k));
         }
-        state = worse(state, meant == STUCK && !warns ? LAGGING : meant);
+        state = worse(state, warns ? meant : milder(meant));
     }
     json_object_set_new(group, "state", json_string(words[state]));
     json_object_set_new(group, "findings", findings);

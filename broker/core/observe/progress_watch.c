@@ -99,6 +99,21 @@ static bool watch_offset(const struct look *look, struct pair_watch *pair,
     return watch->passed > i64_max(before, 0);
 }
 
+/* Whether a time is so soon after this replica began to lead that its cause may be older. */
+static bool is_inherited(const struct look *look, uint64_t time_ms)
+{
+    return time_ms < look->broker->led_since_ms + look->delay_ms;
+}
+
+static void note_catching_up(const struct look *look, struct pair_watch *pair, uint64_t mark_ms)
+{
+    bool goes_on = look->now_ms - pair->caught_up_ms < LISTENER_DELAYS * look->delay_ms;
+    uint64_t age_ms = u64_max(look->now_ms - mark_ms, goes_on ? pair->caught_up_age_ms : 0);
+    pair->caught_up_age_ms = age_ms;
+    pair->caught_up_inherited = is_inherited(look, mark_ms);
+    pair->caught_up_ms = look->now_ms;
+}
+
 static void watch_front(const struct look *look, struct pair_watch *pair, const struct queue *queue,
                         bool finished)
 {
@@ -108,7 +123,9 @@ static void watch_front(const struct look *look, struct pair_watch *pair, const 
     uint64_t age_ms = watch->mark_ms == 0 ? 0 : now_ms - watch->mark_ms;
     if (front.offset != watch->front.offset || front.pop_ms != watch->front.pop_ms) {
         pair->moved_ms = now_ms;
-        pair->caught_up_ms = finished && age_ms >= look->delay_ms / 2 ? now_ms : pair->caught_up_ms;
+        if (finished && age_ms >= look->delay_ms / 2) {
+            note_catching_up(look, pair, watch->mark_ms);
+        }
         watch->still_ms = 0;
     }
     watch->still_ms = front.state == watch->front.state ? watch->still_ms : 0;
@@ -178,20 +195,26 @@ static struct pair_watch *pair_find(const struct look *look, const uint64_t key[
     return pair;
 }
 
-static bool is_service(const struct look *look)
+static enum attendance watch_attendance(const struct look *look)
 {
-    if (look->topic->queue_count == 0 || topic_is_retry(name_slice(&look->topic->name))) {
-        return false;
+    if (look->topic->queue_count == 0) {
+        return ATTENDS_UNKNOWN;
     }
     struct traffic *traffic = &look->broker->traffic;
     const struct client_group *members = look->account.members;
-    const struct membership *eldest =
-        members == NULL ? NULL : CONTAINER_OF(members->members.next, struct membership, in_group);
-    if (eldest == NULL || look->now_ms - eldest->joined_ms < JOB_DELAYS * look->delay_ms) {
-        return traffic_progress_find(traffic, look->group, &look->topic->queues[0]).of_service;
+    if (members == NULL) {
+        return traffic_progress_find(traffic, look->group, &look->topic->queues[0]).attendance;
     }
-    traffic_progress(traffic, look->group, &look->topic->queues[0])->of_service = true;
-    return true;
+    enum attendance *known =
+        &traffic_progress(traffic, look->group, &look->topic->queues[0])->attendance;
+    uint64_t joined_ms =
+        CONTAINER_OF(members->members.next, struct membership, in_group)->joined_ms;
+    if (look->now_ms - joined_ms >= HOURLY_DELAYS * look->delay_ms) {
+        *known = ATTENDS_AS_SERVICE;
+    } else if (*known == ATTENDS_UNKNOWN && !is_inherited(look, joined_ms)) {
+        *known = ATTENDS_AS_JOB;
+    }
+    return *known;
 }
 
 static void visit(void *context, struct slice group, struct slice topic, uint64_t messages)
@@ -211,7 +234,7 @@ static void visit(void *context, struct slice group, struct slice topic, uint64_
                   machine_group_holds_lock(broker->machine, group, broker_now_ms(broker));
     const uint64_t key[2] = {map_hash(group), look->topic->id};
     struct pair_watch *pair = pair_find(look, key);
-    bool of_service = is_service(look);
+    enum attendance attendance = watch_attendance(look);
     bool unmatched = has_unmatched_filter(look, members);
     bool has_news = pair != NULL && pair->caught_up_ms != 0 &&
                     look->now_ms - pair->caught_up_ms < LISTENER_DELAYS * look->delay_ms;
@@ -230,7 +253,7 @@ static void visit(void *context, struct slice group, struct slice topic, uint64_
     pair->messages = messages;
     pair->changed_ms = pair->attended == (members != NULL) ? pair->changed_ms : look->now_ms;
     pair->attended = members != NULL;
-    pair->of_service = of_service;
+    pair->attendance = attendance;
     pair->skipped = pair->unmatched ? pair->skipped : 0;
     pair->unmatched = unmatched;
     for (int32_t id = 0; id < pair->queue_count; id++) {

@@ -9,6 +9,7 @@
 #include "broker/core/observe/survey.h"
 #include "broker/core/stats/group_account.h"
 #include "broker/core/stats/lag_history.h"
+#include "broker/core/stats/traffic.h"
 
 struct queue_watch {
     int64_t offset; /* The consumer group's offset at the last scan; -1 if it has none. */
@@ -40,9 +41,11 @@ struct pair_watch {
     uint64_t changed_ms;   /* When the consumer group's first member came, or its last one left. */
     uint64_t moved_ms;     /* When a front last changed. */
     uint64_t caught_up_ms; /* When the group last finished a message of an old backlog. */
+    uint64_t caught_up_age_ms; /* The highest age of such a backlog. */
+    bool caught_up_inherited;  /* It may be older, since it is from before this leader. */
     bool attended;
-    bool of_service; /* As in struct queue_progress. */
-    bool unmatched;  /* The consumer group has a filter, under which it has received no message. */
+    enum attendance attendance;
+    bool unmatched; /* The consumer group has a filter, under which it has received no message. */
     /* The number of messages that the offsets have passed while `unmatched` was set. */
     int64_t skipped;
     int32_t queue_count;
@@ -63,10 +66,9 @@ struct progress_watch {
 enum {
     LAG_DELAYS = 5,      /* To work off a backlog. */
     LISTENER_DELAYS = 5, /* To finish one message. */
-    COMMIT_DELAYS = 60,  /* Between the commits of an application that chooses their time. */
     RESTART_DELAYS = 5,  /* To restart a service. */
-    JOB_DELAYS = 60,     /* For one run of a job. A consumer that stays longer is a service. */
-    PAUSE_DELAYS = 1500, /* Between the runs of a daily job. */
+    HOURLY_DELAYS = 65,  /* Between hourly batches or commits, and for one run of a job. */
+    DAILY_DELAYS = 1500, /* Between the runs of a daily job. */
 };
 
 void progress_watch_clear(struct progress_watch *watch);

@@ -261,10 +261,11 @@ static void survey_failures(struct survey *survey, const struct members *members
         finished += outcomes_of(survey->broker, members->name, name_slice(&retry)).finished.sum;
     }
     // Failures are known sooner than commits, so they are compared with the deliveries too.
-    if (failed >= FAILURES_MIN && failed > finished && 2 * failed >= minute.delivered.sum &&
+    if (failed >= FAILURES_MIN && 2 * failed >= finished && 3 * failed >= minute.delivered.sum &&
         observation_begin(&survey->report, OBSERVED_RETRY_STORM, "group", members->name)) {
         observation_put_list(&survey->report, "topics", topic);
         json_member_int(&survey->report.json, "count", (int64_t)failed);
+        json_member_int(&survey->report.json, "finished", (int64_t)finished);
         survey_put_members(survey, members->group);
         observation_end(&survey->report);
     }

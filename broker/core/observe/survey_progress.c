@@ -117,11 +117,11 @@ static enum observation_kind kind_of(const struct view *view, enum standstill st
     enum group_way way = view->account.way;
     uint64_t delays = still_ms / view->survey->delay_ms;
     if (standstill == STANDSTILL_HELD) {
-        return delays >= (way == WAY_PULL ? COMMIT_DELAYS : LISTENER_DELAYS) ? OBSERVED_QUEUE_STUCK
+        return delays >= (way == WAY_PULL ? HOURLY_DELAYS : LISTENER_DELAYS) ? OBSERVED_QUEUE_STUCK
                                                                              : OBSERVED_QUEUE_HELD;
     }
-    return way == WAY_PUSH || delays >= PAUSE_DELAYS ? OBSERVED_QUEUE_UNCONSUMED
-                                                     : OBSERVED_QUEUE_WAITING;
+    return way == WAY_PUSH || delays >= HOURLY_DELAYS ? OBSERVED_QUEUE_UNCONSUMED
+                                                      : OBSERVED_QUEUE_WAITING;
 }
 
 static void survey_still(const struct view *view, enum standstill standstill)
@@ -210,6 +210,9 @@ static void survey_lag(const struct view *view)
 static void survey_abandoned(const struct view *view)
 {
     const struct pair_watch *pair = view->pair;
+    static const uint64_t patience[] = {[ATTENDS_UNKNOWN] = HOURLY_DELAYS,
+                                        [ATTENDS_AS_JOB] = DAILY_DELAYS,
+                                        [ATTENDS_AS_SERVICE] = RESTART_DELAYS};
     int64_t missed = 0;
     bool waits = false;
     for (int32_t id = 0; id < pair->queue_count; id++) {
@@ -228,9 +231,8 @@ static void survey_abandoned(const struct view *view)
     uint64_t away_ms = age_of(view, u64_max(pair->moved_ms, pair->changed_ms));
     uint64_t delays = away_ms / view->survey->delay_ms;
     if (view->members == NULL && waits && pair->messages > 0 && delays > 0 &&
-        begin(view, delays >= (pair->of_service ? RESTART_DELAYS : PAUSE_DELAYS)
-                        ? OBSERVED_CONSUMERS_OFFLINE
-                        : OBSERVED_CONSUMERS_AWAY)) {
+        begin(view, delays >= patience[pair->attendance] ? OBSERVED_CONSUMERS_OFFLINE
+                                                         : OBSERVED_CONSUMERS_AWAY)) {
         json_member_int(&view->survey->report.json, "stillMs", (int64_t)away_ms);
         end_with(view, "messages", (int64_t)pair->messages);
     }
@@ -285,6 +287,12 @@ static void survey_pair(struct view *view)
     if (pair->caught_up_ms != 0 &&
         age_of(view, pair->caught_up_ms) < LISTENER_DELAYS * view->survey->delay_ms &&
         begin(view, OBSERVED_CATCHING_UP)) {
+        // A queue may wait for its turn about as long as the messages that the group finishes.
+        if (!pair->caught_up_inherited) {
+            json_member_int(
+                &view->survey->report.json, "explainsMs",
+                (int64_t)(2 * pair->caught_up_age_ms + LISTENER_DELAYS * view->survey->delay_ms));
+        }
         observation_end(&view->survey->report);
     }
     if (!has_lasted(view, pair->changed_ms) || pair->attended != (view->members != NULL)) {

@@ -34,6 +34,9 @@ void traffic_format_puts(struct traffic *traffic, uint64_t now_ms, struct buf *o
  * sends. */
 uint64_t traffic_put_percentile(struct traffic *traffic, uint64_t now_ms, unsigned per_mille);
 
+/* What the leader has seen of how long a group's consumers stay. */
+enum attendance { ATTENDS_UNKNOWN, ATTENDS_AS_JOB, ATTENDS_AS_SERVICE };
+
 /* What a consumer group last did with a queue at this replica. */
 struct queue_progress {
     int64_t pulled; /* The offset at which the consumer group's last pull ended. */
@@ -43,7 +46,7 @@ struct queue_progress {
     int64_t given_end;
     bool filtered; /* The last pull had a filter. */
     /* Queue 0 keeps these two for the whole topic. */
-    bool of_service;    /* A consumer has stayed connected for longer than a job would. */
+    enum attendance attendance;
     uint64_t sent_back; /* Messages that were sent back, and are not yet committed. */
 };
 

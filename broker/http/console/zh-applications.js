@@ -31,7 +31,7 @@ export const APPLICATION_FINDINGS = {
     "[对于在批次之间暂停的消费者，这是正常的。{tentative}]检查主题是否可读、所有消费者是否使用相同的分配策略和 NameServer，以及是否有消费者卡死。"],
   "queue-stuck": [
     "消费者组 {group} 在 {queues} 中已有 {stillMs} 停留在同一条消息；{messages} 条消息在等待[；客户端：{clients}]",
-    "[若一条消息本就需要这么久，或应用很少提交位点，这是正常的。{tentative}]通过线程转储和消费者日志，查找卡住或持续失败的监听器。@ 之后的数字是该消息的位点。"],
+    "[若一条消息本就需要这么久，或应用很少提交位点，这是正常的。{tentative}]检查应用是否提交位点或确认消息，并通过线程转储和消费者日志，查找卡住或持续失败的监听器。@ 之后的数字是该消息的位点。"],
   "queue-hot": [
     "消费者组 {group} 积压 {messages} 条消息，且该主题在此 Broker 组的大部分消息都在 {queue}[；客户端：{clients}]",
     "选择取值更分散的分片键。增加消费者对单个队列没有帮助。"],
@@ -51,8 +51,8 @@ export const APPLICATION_FINDINGS = {
     "消费者组 {group} 的一个消费者超出了 {brokers} 上 {topics} 的队列末尾，该组已被退回到已存储的位点[；客户端：{clients}]",
     "如果所有节点都回退到了快照，请立即运行 `raftmq cluster accept-revert`，否则消费者可能跳过消息。若没有回退，则是应用设置了错误的位点，此项会在最后一次发生的一小时后消失。"],
   "retry-storm": [
-    "消费者组 {group} 处理 {topics} 的大部分投递都失败：最近一分钟有 {count} 条被退回或未确认[；客户端：{clients}]",
-    "在消息变成死信之前，到消费者日志中查找错误。"],
+    "消费者组 {group} 处理 {topics} 的大量投递失败：最近一分钟至少有 {count} 条被退回或未及时确认[；客户端：{clients}]",
+    "[若应用有意推迟处理消息，这是正常的。{tentative}]在消息变成死信之前，到每个消费者的日志中查找错误。POP 消费者还必须在不可见时间内确认消息，或延长该时间。"],
   "dead-letters": [
     "消费者组 {group} 有至多 {count} 条死信",
     "用 `raftmq dlq show {group}` 查看，然后用 `raftmq dlq replay {group} --all` 重放，或用 `raftmq dlq purge {group} --yes` 丢弃。"],

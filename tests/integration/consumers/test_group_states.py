@@ -102,13 +102,13 @@ class GroupStates(unittest.TestCase):
             heartbeat(broker, "uneven", "uneven")
             wait_for("the state", lambda: "uneven" in self.items(state="blocked"))
 
-    def test_a_rare_tag_is_healthy_with_a_note(self):
+    def test_a_rare_tag_is_only_a_note(self):
         self.cluster.create_topic("rare", 1)
         stage = self.enterContext(Stage(self.cluster))
         Consumer(stage, "rare", "rare", tags="refund", brokers=self.cluster.group_names)
         Application(stage, lambda it: it.send("rare", 4, TAGS="paid"))
         wait_for("the note", lambda: self.items()["rare"]["findings"])
-        self.assertEqual(self.items()["rare"]["state"], "healthy")
+        self.assertEqual(self.items()["rare"]["state"], "online")
 
     def test_a_subscription_to_no_topic_is_a_mistake(self):
         for group in self.cluster.group_names:

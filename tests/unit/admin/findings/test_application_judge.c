@@ -15,6 +15,8 @@
 #define STUCK SEEN("queue-stuck", "'group':'G','messages':3")
 #define UNCONSUMED(pops) SEEN("queue-unconsumed", "'group':'G','pops':" pops)
 #define CATCHING_UP SEEN("catching-up", "'group':'G'")
+#define EXPLAINS(ms) SEEN("catching-up", "'group':'G','explainsMs':" ms)
+#define FAILED(finished) SEEN("retry-storm", "'group':'G','count':40,'finished':" finished)
 #define ABSENT(topic) SEEN("topic-missing", "'topic':'" topic "','groups':['G']")
 #define FEW(queues) SEEN("few-queues", "'group':'G','topic':'T','consumers':5,'queueCount':" queues)
 #define NO_MATCH SEEN("no-match", "'group':'G','topic':'T','messages':40")
@@ -51,7 +53,8 @@ static void a_finding_needs_all_its_facts(void **state)
         {TWO(STUCK, CATCHING_UP), NULL},
         {LEADER("a", STUCK), NULL},
         {LEADER("a", STUCK) "," LEADER("a", ""), NULL},
-        {LEADER("a", STUCK) ",{'broker':'b','leads':true,'truncated':['catching-up']}", NULL},
+        {TWO(SEEN("queue-stuck", "'group':'G','stillMs':9"), EXPLAINS("9")), NULL},
+        {TWO(SEEN("queue-stuck", "'group':'G','stillMs':9"), EXPLAINS("8")), "queue-stuck"},
         {TWO(UNCONSUMED("false"), CATCHING_UP), "queue-unconsumed"},
         {TWO(UNCONSUMED("true"), CATCHING_UP), NULL},
         {TWO(ABSENT("U"), ABSENT("U")), "topic-missing"},
@@ -94,6 +97,10 @@ static void what_a_correct_application_could_cause_is_a_note(void **state)
     static const char *const cases[][3] = {
         {TWO(EARLY("queue-held"), EARLY("queue-waiting")), "queue-stuck", "note"},
         {TWO(EARLY("queue-held"), STUCK), "queue-stuck", "warning"},
+        {LEADER("a", STUCK) ",{'broker':'b','leads':true,'truncated':['catching-up']}",
+         "queue-stuck", "note"},
+        {TWO(FAILED("15"), FAILED("40")), "retry-storm", "note"},
+        {TWO(FAILED("0"), FAILED("9")), "retry-storm", "warning"},
         {TWO(EARLY("queue-waiting"), ""), "queue-unconsumed", "note"},
         {TWO(EARLY("consumers-away"), ""), "consumers-offline", "note"},
         {TWO(EARLY("consumers-away"), EARLY("consumers-offline")), "consumers-offline", "warning"},

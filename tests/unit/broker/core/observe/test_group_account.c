@@ -285,7 +285,7 @@ static void a_hung_consumer_is_noted_and_then_stuck(void **state)
     run(20, 1);
     if (consumer.way == PULL) {
         assert_true(observes("queue-held"));
-        run(55 * MINUTE_S, 0);
+        run(60 * MINUTE_S, 0);
     }
     assert_true(observes("queue-stuck"));
     assert_false(observes("catching-up"));
@@ -330,12 +330,26 @@ static void a_reset_finishes_nothing(void **state)
     assert_int_equal(per_minute("finishRate"), 0);
 }
 
-static void a_pause_is_a_mistake_only_after_a_day(void **state)
+static void a_pause_is_a_mistake_only_after_an_hour(void **state)
 {
     (void)state;
     consumer.pauses = true;
     run_unblamed(10 * MINUTE_S, 1);
     assert_true(observes("queue-waiting"));
+    run(56 * MINUTE_S, 0);
+    assert_true(observes("queue-unconsumed"));
+}
+
+static void an_absence_may_last_a_day_only_for_a_job_that_the_leader_has_seen_start(void **state)
+{
+    (void)state;
+    crash();
+    run_unblamed(MINUTE_S, 1);
+    run_unblamed(60 * MINUTE_S, 0);
+    run(5 * MINUTE_S, 0);
+    assert_true(observes("consumers-offline"));
+    start();
+    run_unblamed(STEP_S, 0);
     crash();
     run_unblamed(2 * MINUTE_S, 1);
     assert_true(observes("consumers-away"));
@@ -349,7 +363,7 @@ static void a_pause_is_a_mistake_only_after_a_day(void **state)
 static void a_service_is_missed_sooner_than_a_job(void **state)
 {
     (void)state;
-    run(61 * MINUTE_S, 0);
+    run(66 * MINUTE_S, 0);
     crash();
     run_unblamed(290, 1);
     run(20, 1);
@@ -412,9 +426,10 @@ int main(void)
         EACH_WAY(what_a_restart_delivers_again_has_not_failed),
         EACH_WAY(a_reset_finishes_nothing),
         EACH_WAY(a_crash_loop_is_told_from_a_frequent_job),
-        TEST(a_pause_is_a_mistake_only_after_a_day, PULL),
-        TEST(a_pause_is_a_mistake_only_after_a_day, SIMPLE),
+        TEST(a_pause_is_a_mistake_only_after_an_hour, PULL),
+        TEST(a_pause_is_a_mistake_only_after_an_hour, SIMPLE),
         TEST(a_service_is_missed_sooner_than_a_job, PUSH),
+        TEST(an_absence_may_last_a_day_only_for_a_job_that_the_leader_has_seen_start, SIMPLE),
         TEST(a_topic_is_left_only_when_every_member_has_left_it, SIMPLE),
     };
     return cmocka_run_group_tests_name("group_account", tests, NULL, NULL);
