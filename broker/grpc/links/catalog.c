@@ -212,6 +212,13 @@ static void learn(struct catalog *catalog, const struct broker_data *listed)
         return;
     }
     target->listed_ms = clock_monotonic_ms(catalog->ports->clock);
+    // A nameserver drops a frozen leader sooner than probes, which follow this list, can free the
+    // calls that wait for it. So a shorter list counts only the second time.
+    target->keeps_unlisted =
+        !target->keeps_unlisted && listed->address_count < target->addresses.count;
+    if (target->keeps_unlisted) {
+        return;
+    }
     target->addresses.count = 0;
     for (size_t i = 0; i < listed->address_count && i < LINK_ADDRESSES_MAX; i++) {
         if (host_parse(listed->addresses[i].address,

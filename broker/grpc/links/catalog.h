@@ -36,6 +36,7 @@ struct target {
     /* The group failed recently. Until this time, other groups are preferred where there is a
      * choice. */
     uint64_t avoid_until_ms;
+    bool keeps_unlisted; /* `addresses` has one that the last list of a nameserver lacked. */
     struct link link;
     struct probe *probes[LINK_ADDRESSES_MAX]; /* One for each address, or NULL; see probes.h. */
 };

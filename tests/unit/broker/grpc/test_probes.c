@@ -1,5 +1,6 @@
 /* A gateway whose node lacks a broker group, and whose first choice of a replica falls silent. */
 #include "broker/machine/state/feature.h"
+#include "common/remoting/body_route.h"
 #include "tests/unit/broker/grpc/actions.h"
 
 enum { NOTICED_MS = 3500 };
@@ -64,6 +65,24 @@ static void a_waiting_consumer_turns_to_another_replica(void **state)
     assert_int_equal(received_from(stream).count, 1);
 }
 
+static void so_does_one_whose_replica_the_nameserver_drops_first(void **state)
+{
+    char text[HOST_TEXT_SIZE];
+    struct broker_address successor = {0, slice_text(host_text(target->addresses.hosts[1], text))};
+    struct broker_data group = {.cluster = name_slice(&world.settings.cluster),
+                                .name = name_slice(&target->name),
+                                .addresses = &successor,
+                                .address_count = 1};
+    const struct cluster_info listed = {.brokers = &group, .broker_count = 1};
+    world.listed = &listed;
+    target->source = TARGET_BY_NAMESERVER;
+    world.gateway.catalog.refresh_ms = world_now() + 1500;
+    a_waiting_consumer_turns_to_another_replica(state);
+    world_advance(5000);
+    assert_int_equal(target->addresses.count, 1);
+    world.listed = NULL;
+}
+
 static void a_replica_that_responds_again_is_used_again(void **state)
 {
     (void)state;
@@ -107,6 +126,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(present_and_new_clients_turn_to_another_replica),
         TEST(a_waiting_consumer_turns_to_another_replica),
+        TEST(so_does_one_whose_replica_the_nameserver_drops_first),
         TEST(a_replica_that_responds_again_is_used_again),
         TEST(a_connection_stays_while_no_replica_responds),
         TEST(all_clients_share_one_probe_a_second),

@@ -81,7 +81,7 @@ static void serve_as_nameserver(const struct command *request, struct buf *out)
     struct command response;
     struct buf body = {0};
     if (request->code == REQUEST_GET_BROKER_CLUSTER_INFO) {
-        cluster_info_encode(&(struct cluster_info){0}, &body);
+        cluster_info_encode(world.listed != NULL ? world.listed : &(struct cluster_info){0}, &body);
     } else {
         put_route(field_text(request, "topic"), &body);
     }

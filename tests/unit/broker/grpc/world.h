@@ -40,6 +40,7 @@ struct world {
     struct harness *groups[WORLD_GROUPS_MAX]; /* broker-a, broker-b, ... */
     bool wiped[WORLD_GROUPS_MAX];             /* The nameserver lists it as read-only. */
     bool nameserver_hung;
+    const struct cluster_info *listed; /* By the nameserver; NULL: no broker groups. */
     bool leaders_silent; /* Responses on direct connections to other nodes' leaders are lost. */
     uint8_t leader_id;   /* The leader that the gateway's node knows in every group; 0: none. */
     size_t requests;     /* That the gateway has made. */
