@@ -110,7 +110,7 @@ def wait_reset(connections):
     wait_for("the resets", lambda: count_reset(connections) == len(connections))
 
 
-@pytest.mark.parametrize("kind", ["silent", "frozen"])
+@pytest.mark.parametrize("kind", ["silent", pytest.param("frozen", marks=pytest.mark.long)])
 def test_idle_clients_of_every_port_notice_that_keepalived_moved_the_address(site, kind):
     holder, *others = site.start()
     floating.Keepalived(holder).configure()
@@ -125,6 +125,7 @@ def test_idle_clients_of_every_port_notice_that_keepalived_moved_the_address(sit
         wait_reset(old)
 
 
+@pytest.mark.long
 def test_only_orphaned_connections_are_dialed(site):
     first, second, third = site.start()
     site.give(first)
@@ -152,6 +153,7 @@ def test_only_orphaned_connections_are_dialed(site):
             each.recv(1)
 
 
+@pytest.mark.long
 def test_a_cut_off_node_that_takes_the_address_dials_nobody(site):
     first, second, _ = site.start()
     site.give(first)
@@ -163,6 +165,7 @@ def test_a_cut_off_node_that_takes_the_address_dials_nobody(site):
         assert (site.tickles(), count_reset(live)) == (0, 0)
 
 
+@pytest.mark.long
 def test_ten_thousand_connections_are_reset_while_the_new_holder_serves(site):
     limits = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (limits[1], limits[1]))
@@ -197,6 +200,7 @@ def test_a_second_broker_cannot_share_a_port_that_has_tickled(site):
         assert done.returncode != 0
 
 
+@pytest.mark.long
 def test_lists_pass_only_between_holders_of_the_cluster_key(site):
     first, second, third = site.start()
     with site.admin(first.address) as broker:
@@ -221,6 +225,7 @@ def test_lists_pass_only_between_holders_of_the_cluster_key(site):
     assert site.status(third)["peerConnections"] == 0
 
 
+@pytest.mark.long
 def test_upgraded_nodes_tickle_beside_one_of_release_0_6(site):
     first, second, older = site.start(last_program=released.program("raftmq-broker", 6))
     site.give(older)
