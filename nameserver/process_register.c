@@ -25,6 +25,7 @@ static void read_reach(const struct command *command, struct registration *out)
     command_find(command, FIELD_STABLE_ADDRESS, &out->stable_address);
     command_find(command, FIELD_EXTERNAL_ADDRESS, &out->external_address);
     command_find(command, FIELD_FLOATING_ADDRESS, &out->floating_address);
+    command_find(command, FIELD_FLOATING_LEAVING, &out->floating_leaving);
     out->cut_off = command_find(command, FIELD_CUT_OFF, &(struct slice){0});
 }
 

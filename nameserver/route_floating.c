@@ -1,4 +1,6 @@
-/* Which floating address a broker group's route names. */
+/* Which floating address a broker group's route names. An offer that ends stays for
+ * FLOATING_MOVE_MS, because another host is taking the address. Only a planned move takes it out at
+ * once, whoever offers it. */
 #include "nameserver/route_table_internal.h"
 
 static void assign(struct route_table *table, struct name *name, struct slice text)
@@ -7,74 +9,64 @@ static void assign(struct route_table *table, struct name *name, struct slice te
     (void)name_set(name, text); // Its size was checked.
 }
 
-/* Whether `next` offers the same address, and `former` has not registered since it began to. */
-static bool succeeds(const struct address *next, const struct address *former)
+/* A former holder that fell silent cannot withdraw its own offer. */
+static void take_out(struct route_table *table, struct broker *broker, struct slice leaving)
 {
-    return former->expires_ms - former->lease_ms < next->offered_ms &&
-           slice_equals(name_slice(&former->floating), name_slice(&next->floating));
-}
-
-/* A host that fell silent cannot withdraw its offer, so its successor withdraws both. A brief offer
- * does not count: a host that thaws or misses a few adverts offers an address that is another's. */
-static void withdraw_predecessors(struct route_table *table, const struct address *holder,
-                                  uint64_t now_ms)
-{
-    if (now_ms < holder->offered_ms + FLOATING_MOVE_MS) {
-        return;
-    }
-    LIST_FOREACH(at, &holder->broker->addresses)
+    LIST_FOREACH(at, &broker->addresses)
     {
-        struct address *other = CONTAINER_OF(at, struct address, in_broker);
-        if (succeeds(holder, other)) {
-            assign(table, &other->floating, slice_text(""));
+        struct address *address = CONTAINER_OF(at, struct address, in_broker);
+        if (slice_equals(name_slice(&address->floating), leaving)) {
+            assign(table, &address->floating, slice_text(""));
         }
     }
-}
-
-void route_floating_register(struct route_table *table, struct address *holder, struct slice text,
-                             uint64_t now_ms)
-{
-    struct broker *broker = holder->broker;
-    if (!slice_equals(name_slice(&holder->floating), text)) {
-        withdraw_predecessors(table, holder, now_ms);
-        holder->withdrawn = holder->floating;
-        holder->offered_ms = now_ms;
-    }
-    if (text.size > 0 ||
-        slice_equals(name_slice(&broker->moving.from), name_slice(&holder->text))) {
+    if (slice_equals(name_slice(&broker->moving.address), leaving)) {
         assign(table, &broker->moving.address, slice_text(""));
     }
-    assign(table, &holder->floating, text);
-    // A holder that is cut off, or notices so a moment later, did not let go by plan: another host
-    // is taking the address.
-    if (holder->cut_off && now_ms < holder->offered_ms + FLOATING_MOVE_MS &&
-        broker->address_count > 1 && route_floating(broker).size == 0) {
-        broker->moving = (struct moving){0};
-        assign(table, &broker->moving.address, name_slice(&holder->withdrawn));
+}
+
+static void start_wait(struct moving *moving, uint64_t now_ms)
+{
+    if (moving->until_ms == 0) {
+        moving->since_ms = moving->since_ms != 0 ? moving->since_ms : now_ms;
+        moving->until_ms = now_ms + FLOATING_MOVE_MS;
     }
+}
+
+void route_floating_register(struct route_table *table, struct address *holder,
+                             const struct registration *registration, uint64_t now_ms)
+{
+    struct moving *moving = &holder->broker->moving;
+    if (registration->floating_address.size > 0) {
+        assign(table, &moving->address, slice_text(""));
+    } else if (holder->floating.size > 0) {
+        route_floating_drop(holder);
+        start_wait(moving, now_ms);
+    }
+    assign(table, &holder->floating, registration->floating_address);
+    // Release 0.6 states neither field, so any of its withdrawals may be planned.
+    bool unstated = registration->floating_replicas == 0 &&
+                    slice_equals(name_slice(&moving->from), name_slice(&holder->text));
+    take_out(table, holder->broker,
+             unstated ? name_slice(&moving->address) : registration->floating_leaving);
 }
 
 void route_floating_drop(const struct address *holder)
 {
-    bool succeeded = false;
-    LIST_FOREACH(at, &holder->broker->addresses)
-    {
-        const struct address *other = CONTAINER_OF(at, struct address, in_broker);
-        succeeded |= other != holder && succeeds(other, holder);
-    }
-    if (holder->floating.size > 0 && !succeeded) {
+    if (holder->floating.size > 0) {
         holder->broker->moving = (struct moving){.address = holder->floating, .from = holder->text};
     }
 }
 
 void route_floating_expire(struct route_table *table, struct broker *broker, uint64_t now_ms)
 {
-    if (broker->moving.until_ms == 0) {
-        // A nameserver that is cut off too cannot hear of the next holder yet.
-        bool deaf = table->contact_doubted && (broker->address_count > 1 || broker->lapsed != NULL);
-        broker->moving.until_ms = deaf ? 0 : now_ms + FLOATING_MOVE_MS;
-    } else if (now_ms >= broker->moving.until_ms) {
-        assign(table, &broker->moving.address, slice_text(""));
+    struct moving *moving = &broker->moving;
+    start_wait(moving, now_ms);
+    // A nameserver that has been cut off ever since cannot hear of the next holder yet.
+    if (table->contact_doubted && table->contact_ms < moving->since_ms + FLOATING_MOVE_MS &&
+        (broker->address_count > 1 || broker->lapsed != NULL)) {
+        moving->until_ms = 0;
+    } else if (now_ms >= moving->until_ms) {
+        assign(table, &moving->address, slice_text(""));
     }
 }
 

@@ -159,7 +159,7 @@ enum status route_table_register(struct route_table *table, const struct registr
         (void)name_set(&address->ha_address, (struct slice){0});
     }
     note_contact(table, address, registration->cut_off && registration->id != 0, now_ms);
-    route_floating_register(table, address, registration->floating_address, now_ms);
+    route_floating_register(table, address, registration, now_ms);
     if (registration->id == 0) {
         note_loss(broker, registration, now_ms);
         broker->term = registration->topics.version.state;

@@ -51,6 +51,7 @@ struct registration {
     struct slice stable_address;   /* Optional. */
     struct slice external_address; /* Optional. */
     struct slice floating_address; /* Optional. */
+    struct slice floating_leaving; /* Optional: one that is about to move by plan. */
     uint64_t lease_ms;             /* 0: LEASE_DEFAULT_MS */
     uint64_t owner;                /* The connection it came on, see route_table_disconnect(). */
     bool drop_absent; /* Topics of this broker that are not in `topics` go (id 0 only). */

@@ -21,12 +21,13 @@ struct route_table {
     bool contact_doubted; /* and whether one that was has come since. */
 };
 
-/* A floating address whose holder has vanished. Routes keep it while keepalived moves it, or else a
- * client that polls just then would be without it until its next poll. */
+/* A floating address whose offer has just ended. Routes keep it while keepalived moves it, or else
+ * a client that polls just then would be without it until its next poll. */
 struct moving {
     struct name address; /* Empty: there is none. */
-    struct name from;    /* The former holder's own address; empty if it was cut off. */
-    uint64_t until_ms;   /* 0 until route_table_expire() starts the wait. */
+    struct name from;    /* The former holder's own address. */
+    uint64_t since_ms;   /* When the wait first started. */
+    uint64_t until_ms;   /* 0: route_table_expire() starts the wait. */
 };
 
 struct broker {
@@ -63,8 +64,6 @@ struct address {
     struct name external;
     struct name for_neighbours;
     struct name floating;
-    struct name withdrawn; /* The previous value of `floating`. */
-    uint64_t offered_ms;   /* When `floating` got its value. */
     int64_t id;
     int64_t lineage;
     struct data_version version;
@@ -104,9 +103,8 @@ struct broker *route_find_broker(const struct route_table *table, struct slice n
 struct address *route_find_address(const struct route_table *table, struct slice address);
 struct topic *route_find_topic(const struct route_table *table, struct slice name);
 
-/* `text` is the floating address at which a replica serves now; empty if there is none. */
-void route_floating_register(struct route_table *table, struct address *holder, struct slice text,
-                             uint64_t now_ms);
+void route_floating_register(struct route_table *table, struct address *holder,
+                             const struct registration *registration, uint64_t now_ms);
 /* Call before any replica leaves the table. */
 void route_floating_drop(const struct address *holder);
 void route_floating_expire(struct route_table *table, struct broker *broker, uint64_t now_ms);

@@ -228,11 +228,12 @@ struct broker {
     uint64_t ticked_ms;
     /* The floating IPv4 address at which this replica wants clients; 0: none. */
     uint32_t floating_address;
-    uint64_t drained_ms; /* Monotonic; 0 unless it hands clients over (handover.h). */
-    bool draining;       /* Gives leadership away and takes none. */
-    bool disk_full;      /* While we lead, messages are refused until there is room, */
-    bool log_full;       /* and everything else, too. */
-    bool keeps_space;    /* disk_full only keeps space free for a relocation; the disk has room. */
+    uint32_t floating_leaving; /* Its former one, while clients are to leave that by plan. */
+    uint64_t drained_ms;       /* Monotonic; 0 unless it hands clients over (handover.h). */
+    bool draining;             /* Gives leadership away and takes none. */
+    bool disk_full;            /* While we lead, messages are refused until there is room, */
+    bool log_full;             /* and everything else, too. */
+    bool keeps_space; /* disk_full only keeps space free for a relocation; the disk has room. */
     struct batch *applying; /* The batch whose entry is being applied. */
     struct topic_growth grown;
     bool stopping;

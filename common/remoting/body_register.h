@@ -28,5 +28,7 @@ void register_body_encode(const struct topic_table *table, struct buf *out);
 #define FIELD_CLUSTER_GROUPS "raftmqGroups"
 /* In REGISTER_BROKER: how many replicas the broker group has, if it has a floating address. */
 #define FIELD_FLOATING_REPLICAS "raftmqFloatingReplicas"
+/* In REGISTER_BROKER: a floating address that clients must leave, because it moves by plan. */
+#define FIELD_FLOATING_LEAVING "raftmqFloatingLeaving"
 
 #endif

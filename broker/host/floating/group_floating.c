@@ -27,6 +27,24 @@ static bool can_forward(struct group_host *host, uint64_t now)
     return !follows || (!silent && host->leader.failures < LINK_FAILURES_MAX);
 }
 
+/* `planned` are the addresses that this replica's clients are to leave. */
+static void announce(struct group_host *host, uint32_t offer, floating_set planned)
+{
+    const struct floating_list *list = &host->settings->floating;
+    struct broker *broker = &host->broker;
+    uint32_t leaving = 0;
+    if ((floating_list_match(list, broker->floating_address) & planned) != 0) {
+        leaving = broker->floating_address;
+    } else if ((floating_list_match(list, broker->floating_leaving) & planned) != 0) {
+        leaving = broker->floating_leaving;
+    }
+    if (offer != broker->floating_address) {
+        registrar_soon(host->registrar);
+    }
+    broker->floating_address = offer;
+    broker->floating_leaving = leaving;
+}
+
 void group_floating_tick(struct group_host *host, bool ready, uint64_t grace_ms, uint64_t now)
 {
     if (!takes_part(host)) {
@@ -49,10 +67,7 @@ void group_floating_tick(struct group_host *host, bool ready, uint64_t grace_ms,
     uint32_t offer = now < standing->serves_until_ms && !standing->drained
                          ? floating_choose(settings, host->view, host->group, duties.offered)
                          : 0;
-    if (offer != broker->floating_address) {
-        broker->floating_address = offer;
-        registrar_soon(host->registrar);
-    }
+    announce(host, offer, duties.leaving | (standing->drained ? duties.offered : 0));
     floating_set lost = duties.yielded | (duties.gone & host->floating.held);
     if ((duties.closing | lost) != 0 || host->clients.paused) {
         group_clients_dismiss(host, duties.closing, lost);

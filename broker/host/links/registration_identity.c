@@ -17,6 +17,12 @@ static void add_address(struct command *command, const char *field, struct host 
     }
 }
 
+static struct host at_own_port(const struct broker *broker, uint32_t address)
+{
+    return (struct host){.address = address,
+                         .port = address != 0 ? broker->self->client_host.port : 0};
+}
+
 static size_t listed_groups(const struct broker *broker)
 {
     const struct topology *topology = broker->topology;
@@ -34,7 +40,7 @@ static size_t listed_groups(const struct broker *broker)
 void registration_add_identity(const struct broker *broker, struct command *command,
                                uint64_t broker_id, struct buf *texts)
 {
-    buf_reserve(texts, 4 * HOST_TEXT_SIZE + 256);
+    buf_reserve(texts, 5 * HOST_TEXT_SIZE + 256);
     command_add(command, "brokerName", name_slice(&broker->group->name));
     add_address(command, "brokerAddr", broker->self->client_host, texts);
     command_add(command, "clusterName", name_slice(&broker->settings->cluster));
@@ -48,11 +54,10 @@ void registration_add_identity(const struct broker *broker, struct command *comm
         command_add_i64(command, FIELD_FLOATING_REPLICAS, (int64_t)broker->group->member_count,
                         texts);
     }
-    if (broker->floating_address != 0) {
-        const struct host floating = {.address = broker->floating_address,
-                                      .port = broker->self->client_host.port};
-        add_address(command, FIELD_FLOATING_ADDRESS, floating, texts);
-    }
+    add_address(command, FIELD_FLOATING_ADDRESS, at_own_port(broker, broker->floating_address),
+                texts);
+    add_address(command, FIELD_FLOATING_LEAVING, at_own_port(broker, broker->floating_leaving),
+                texts);
     if (broker->machine != NULL && machine_lineage_id(broker->machine) != 0 &&
         mirror_standing(broker->machine).phase == MIRROR_NONE &&
         config_text(broker->settings->config, "takeOverRouteFrom")[0] == '\0') {

@@ -33,6 +33,7 @@ struct floating_standing {
 /* The addresses on which a server must act. */
 struct floating_duties {
     floating_set offered;
+    floating_set leaving; /* Take them out of the routes. */
     floating_set closing; /* End the long polls of their connections. */
     floating_set yielded;
     floating_set gone; /* Reset their connections. Includes `yielded`. */
@@ -45,6 +46,7 @@ static inline struct floating_duties floating_duties(const struct floating_signa
     for (size_t i = 0; i < count; i++) {
         enum holding_state state = signals->states[i];
         duties.offered |= state == HOLDING_OFFERED ? floating_bit(i) : 0;
+        duties.leaving |= state == HOLDING_LEAVING ? floating_bit(i) : 0;
         duties.closing |= state == HOLDING_CLOSING ? floating_bit(i) : 0;
         duties.yielded |= state == HOLDING_YIELDED ? floating_bit(i) : 0;
         duties.gone |= state == HOLDING_YIELDED || state == HOLDING_FREE ? floating_bit(i) : 0;

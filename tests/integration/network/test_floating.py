@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 import signal
 import time
 import unittest
@@ -205,12 +204,9 @@ class OneAddress(Site):
         seen = {"thaw": set(), "nameserver": set()}
         for _ in range(3):
             node = self.holder()
-            self.brokers[node].send_signal(signal.SIGSTOP)
-            held = re.compile(rf"{self.holder(but=node).name} +held")
-            wait_for("its successor", lambda held=held: len(
-                held.findall(self.cli("cluster", "status"))) == 3, 60)
-            self.wait_served()
             self.wait_route((FIRST,) * 3)
+            self.brokers[node].send_signal(signal.SIGSTOP)
+            wait_for("the move", lambda node=node: not floating.holders([node], FIRST))
             self.brokers[node].send_signal(signal.SIGCONT)
             seen["thaw"] |= self.routes_for(2, first)
             self.client.wait_healthy()
@@ -227,9 +223,29 @@ class OneAddress(Site):
         self.start_keepalived()
         node = self.holder()
         with floating.cut_off(node, self.nodes):
+            self.assertEqual(self.routes_for(10, node), {FIRST})
             self.holder(but=node)
-            wait_for("the address", lambda: self.routes_for(1, node) == {FIRST})
         self.assertEqual(self.routes_for(5, node), {FIRST})
+
+    @pytest.mark.long
+    def test_it_stays_in_the_routes_when_its_holder_stops(self):
+        self.start([FIRST])
+        self.start_keepalived()
+        node = self.holder()
+        self.brokers[node].terminate()
+        self.assertEqual(self.routes_for(5, node), {FIRST})
+
+    @pytest.mark.long
+    def test_a_drain_also_ends_another_hosts_offer(self):
+        """The other host stands for a silent former holder: it does not register again."""
+        self.options = (*self.options, "-sregisterNameServerPeriod=60000")
+        self.start([FIRST])
+        for node in self.nodes[:2]:
+            node.ip(f"address add {FIRST}/24 dev eth0")
+            self.wait_route((FIRST,) * 3)
+        wait_for("both offers", lambda: "floating-contested" in self.cli("doctor"), 60)
+        self.client.cli("node", "drain", "mq2")
+        wait_for("broker-c's own address", lambda: self.route()[2] == "mq3")
 
     def test_a_running_cluster_adopts_it_and_gives_it_up(self):
         self.start()

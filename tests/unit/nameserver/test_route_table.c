@@ -691,7 +691,17 @@ static void offer_at(struct route_table *table, const char *address, int64_t id,
     struct registration registration = of("a", address, id, term);
     registration.ha_address = registration.address;
     registration.floating_address = S(floating);
+    registration.floating_replicas = 3;
     assert_int_equal(route_table_register(table, &registration, now_ms), STATUS_OK);
+}
+
+/* A follower begins a planned move. */
+static void leave(struct route_table *table, const char *address, int64_t id, const char *floating)
+{
+    struct registration registration = of("a", address, id, 1);
+    registration.floating_leaving = S(floating);
+    registration.floating_replicas = 3;
+    assert_int_equal(route_table_register(table, &registration, 0), STATUS_OK);
 }
 
 static void offer(struct route_table *table, const char *address, int64_t id, int64_t term,
@@ -723,8 +733,7 @@ static void routes_name_a_floating_address_while_a_replica_offers_it(void **stat
     assert_true(sends_to(table, VIEW_STABLE, "y:1"));
     offer(table, "n1:1", 0, 1, "");
     offer_at(table, "n3:1", 3, 1, "x:1", 1000); // n2 has fallen silent.
-    offer_at(table, "n3:1", 3, 1, "x:1", 5900);
-    offer_at(table, "n3:1", 3, 1, "", 6000); // A planned move begins.
+    leave(table, "n3:1", 3, "x:1");
     assert_true(sends_to(table, VIEW_STABLE, "n1:1"));
     route_table_free(table);
 }
@@ -736,13 +745,14 @@ static void a_false_holder_does_not_take_the_address_out_of_the_routes(void **st
     offer(table, "n1:1", 0, 1, "");
     offer(table, "n2:1", 2, 1, "x:1");
     offer_at(table, "n3:1", 3, 1, "x:1", 1000);
-    // n2 thaws. Later it misses a few adverts, and takes the address for a moment.
-    for (uint64_t now_ms = 5000; now_ms <= 9000; now_ms += 4000) {
+    // n2 thaws. Later it misses adverts, and takes the address for a while.
+    for (uint64_t now_ms = 10000; now_ms <= 20000; now_ms += 10000) {
         offer_at(table, "n2:1", 2, 1, "x:1", now_ms);
-        offer_at(table, "n2:1", 2, 1, "", now_ms + 200);
+        offer_at(table, "n2:1", 2, 1, "", now_ms + 4000);
+        route_table_expire(table, now_ms + 9000);
         assert_true(sends_to(table, VIEW_STABLE, "x:1"));
     }
-    offer_at(table, "n3:1", 3, 1, "", 10000);
+    leave(table, "n3:1", 3, "x:1");
     assert_true(sends_to(table, VIEW_STABLE, "n1:1"));
     route_table_free(table);
 }
@@ -758,8 +768,13 @@ static void a_nameserver_that_is_cut_off_with_the_holder_keeps_the_address(void 
             route_table_unregister(table, S("a"), S("n1:1"), 0);
         }
         offer_at(table, "n2:1", 2, 1, "", 900);
-        for (uint64_t now_ms = 1000; now_ms < 30000; now_ms += 5000) {
-            register_follower(table, "a", "n2:1", 2, true, now_ms);
+        route_table_expire(table, 950); // It has yet to notice that it is cut off.
+        struct registration cut_off = of("a", "n2:1", 2, 1);
+        cut_off.ha_address = cut_off.address;
+        cut_off.floating_replicas = 3;
+        cut_off.cut_off = true;
+        for (uint64_t now_ms = 4000; now_ms < 30000; now_ms += 5000) {
+            assert_int_equal(route_table_register(table, &cut_off, now_ms), STATUS_OK);
             route_table_expire(table, now_ms);
             assert_true(sends_to(table, VIEW_STABLE, others_ended ? "n2:1" : "x:1"));
         }
@@ -786,15 +801,45 @@ static void a_floating_address_briefly_outlasts_a_holder_that_vanished(void **st
     assert_true(sends_to(table, VIEW_STABLE, "n2:1"));
     offer(table, "n2:1", 0, 2, "x:1");
     offer(table, "n3:1", 0, 3, "");
-    offer(table, "n2:1", 2, 3, ""); // It was drained.
+    leave(table, "n2:1", 2, "x:1"); // It was drained.
     assert_true(sends_to(table, VIEW_STABLE, "n3:1"));
     route_table_free(table);
+}
+
+static void an_address_that_is_given_up_unplanned_waits_for_its_next_holder(void **state)
+{
+    (void)state;
+    struct route_table *table = route_table_new();
+    offer(table, "n1:1", 0, 1, "x:1");
+    offer_at(table, "n1:1", 0, 1, "", 1000);
+    offer_at(table, "n1:1", 0, 1, "", 2000);
+    route_table_expire(table, 999 + FLOATING_MOVE_MS);
+    assert_true(sends_to(table, VIEW_STABLE, "x:1"));
+    route_table_expire(table, 1000 + FLOATING_MOVE_MS);
+    assert_true(sends_to(table, VIEW_STABLE, "n1:1"));
+    route_table_free(table);
+}
+
+static void a_withdrawal_by_release_0_6_counts_as_planned(void **state)
+{
+    (void)state;
+    for (int led = 0; led < 2; led++) {
+        struct route_table *table = route_table_new();
+        offer(table, "n3:1", 3, 1, "x:1"); // It falls silent.
+        offer(table, "n2:1", led ? 0 : 2, 1, "x:1");
+        offer(table, "n1:1", 0, 2, "");
+        register_follower(table, "a", "n2:1", 2, false, 0);
+        assert_true(sends_to(table, VIEW_STABLE, "n1:1"));
+        route_table_free(table);
+    }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(routes_name_a_floating_address_while_a_replica_offers_it),
+        cmocka_unit_test(an_address_that_is_given_up_unplanned_waits_for_its_next_holder),
+        cmocka_unit_test(a_withdrawal_by_release_0_6_counts_as_planned),
         cmocka_unit_test(a_false_holder_does_not_take_the_address_out_of_the_routes),
         cmocka_unit_test(a_nameserver_that_is_cut_off_with_the_holder_keeps_the_address),
         cmocka_unit_test(a_floating_address_briefly_outlasts_a_holder_that_vanished),
