@@ -7,6 +7,24 @@
 
 enum { PAGE_SIZE = 200 };
 
+/* The age of the response is by the broker's clock. */
+static void add_last_response(json_t *transaction)
+{
+    const char *response = json_member_word(transaction, "lastResponse");
+    if (response[0] == '\0') {
+        return;
+    }
+    json_int_t ago_ms = (json_int_t)((uint64_t)json_member_number(transaction, "storedTime") +
+                                     (uint64_t)json_member_number(transaction, "ageMs") -
+                                     (uint64_t)json_member_number(transaction, "lastResponseTime"));
+    json_t *ago = json_duration(ago_ms > 0 ? ago_ms : 0);
+    json_object_set_new(transaction, "why",
+                        json_sprintf("%s; its checker last said %s, %s ago",
+                                     json_member_word(transaction, "why"), response,
+                                     json_string_value(ago)));
+    json_decref(ago);
+}
+
 /* Adds the fields for display: the broker group, the id, and the age and next check as readable
  * durations. */
 static void decorate(json_t *transaction, struct slice broker)
@@ -20,6 +38,7 @@ static void decorate(json_t *transaction, struct slice broker)
     if (json_is_integer(age)) {
         json_object_set_new(transaction, "age", json_duration(json_integer_value(age)));
     }
+    add_last_response(transaction);
     json_t *next = json_object_get(transaction, "nextCheckInMs");
     const char *state = json_string_value(json_object_get(transaction, "state"));
     if (json_is_integer(next) && state != NULL && strcmp(state, "pending") == 0 &&

@@ -3,7 +3,6 @@
 #include "broker/core/broker.h"
 #include "broker/core/observe/survey.h"
 #include "broker/core/txn/txn_service.h"
-#include "broker/machine/transactions/contradictions.h"
 #include "broker/machine/transactions/transaction_states.h"
 #include "common/base/min_max.h"
 #include "common/base/scoped.h"
@@ -12,7 +11,6 @@ enum {
     SAMPLES_MAX = 8,   /* The most pending transactions examined per producer group. */
     DENIED_MAX = 4096, /* The most that are passed over because their checker said "rollback". */
     UNDECIDED_CHECKS = 3,
-    RECORDS_MAX = 64,
 };
 
 static const struct client_group *producers_of(const struct survey *survey, struct slice group)
@@ -111,31 +109,41 @@ static void survey_pending(struct survey *survey, const struct producer_group *g
     }
 }
 
-static void survey_contradictions(struct survey *survey)
+static void put_tallies(struct survey *survey, const struct map *tallies, bool unproven)
 {
-    const struct machine *machine = survey->broker->machine;
-    struct outcome_record record = {0};
-    uint64_t from = 0;
-    for (size_t i = 0;
-         i < RECORDS_MAX && machine_contradiction_counts(machine).open > 0 &&
-         machine_record_from(machine, STAGE_LISTED, from, RECORDS_MAX, &record) == STATUS_OK;
-         i++) {
-        if (begin(survey, OBSERVED_TRANSACTIONS_CONTRADICTED, name_slice(&record.producer_group),
-                  name_slice(&record.topic), 1)) {
-            // A presumed duplicate is no mistake of its producer. It shares this kind of
-            // observation, because the CLI of release 0.5 would ignore a new kind.
-            if (record.outcome == OUTCOME_YIELDED) {
-                json_member_bool(&survey->report.json, "unproven", true);
-            }
-            observation_end(&survey->report);
+    struct json_writer *json = &survey->report.json;
+    MAP_FOREACH(node, tallies)
+    {
+        const struct contradiction_tally *tally =
+            CONTAINER_OF(node, struct contradiction_tally, node);
+        if (!begin(survey, OBSERVED_TRANSACTIONS_CONTRADICTED, node->key, (struct slice){0},
+                   tally->count)) {
+            return;
         }
-        from = record.position + 1;
+        if (tally->topic_count > 0) {
+            json_key(json, "topics");
+            json_begin(json, '[');
+            for (size_t i = 0; i < tally->topic_count; i++) {
+                json_text(json, name_slice(&tally->topics[i]));
+            }
+            json_end(json, ']');
+        }
+        // A presumed duplicate is no mistake of its producer. It shares this kind of observation,
+        // because the CLI of release 0.5 would ignore a new kind.
+        if (unproven) {
+            json_member_bool(json, "unproven", true);
+        }
+        observation_end(&survey->report);
     }
 }
 
 void survey_transactions(struct survey *survey)
 {
-    survey_contradictions(survey);
+    bool complete = false;
+    const struct contradiction_tallies *tallies =
+        contradiction_census_take(survey->broker, &complete);
+    put_tallies(survey, &tallies->contradicted, false);
+    put_tallies(survey, &tallies->unproven, true);
     MAP_FOREACH(node, machine_producer_groups(survey->broker->machine))
     {
         const struct producer_group *group = CONTAINER_OF(node, struct producer_group, node);
@@ -151,5 +159,9 @@ void survey_transactions(struct survey *survey)
         if (group->pending_count > 0) {
             survey_pending(survey, group);
         }
+    }
+    if (!complete) {
+        (void)survey_spend(survey,
+                           SURVEY_STEPS_MAX + 1); // The report then says that it is partial.
     }
 }

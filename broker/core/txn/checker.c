@@ -405,6 +405,16 @@ static const char *expiry_reason(const struct broker *broker, const struct trans
                                          "it with txn commit|rollback";
 }
 
+static const char *asked_reason(const struct broker *broker, const struct transaction *transaction)
+{
+    const struct last_check *last =
+        last_checks_find(&broker->txn->last_checks, transaction->position);
+    if (last == NULL) { // Another leader asked.
+        return "asked, waiting for the response or the next check";
+    }
+    return last->answered ? "asked, waiting for the next check" : "asked, waiting for the response";
+}
+
 const char *checker_reason(const struct checker *checker, const struct transaction *transaction)
 {
     const struct broker *broker = checker->broker;
@@ -459,7 +469,7 @@ const char *checker_reason(const struct checker *checker, const struct transacti
     if (transaction->due.due > broker_now_ms(broker) ||
         check_is_delayed(&broker->txn->check_delays, transaction)) {
         return transaction->attempts == 0 ? "waiting for its producer's decision"
-                                          : "asked, waiting for the response or the next check";
+                                          : asked_reason(broker, transaction);
     }
     return "due: about to be asked";
 }

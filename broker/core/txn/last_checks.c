@@ -38,7 +38,8 @@ void last_checks_sweep(struct last_checks *checks, const struct machine *machine
             CONTAINER_OF(list_pop(&checks->unswept), struct last_check, in_unswept);
         const struct transaction *half = machine_transaction_find(machine, check->position);
         list_append(&checks->unswept, &check->in_unswept);
-        if (half == NULL || half->state != TRANSACTION_PENDING) {
+        if (half == NULL ||
+            (half->state != TRANSACTION_PENDING && half->state != TRANSACTION_EXPIRED)) {
             forget(checks, check);
         }
     }

@@ -1,5 +1,5 @@
-/* The latest check-back of each pending transaction: who was asked, and whether a response has
- * come.
+/* The latest check-back of each undecided transaction: who was asked, and what the checkers
+ * said last.
  *
  * A response names only its transaction, and with host names a stock client sends it on a second,
  * anonymous connection. So any response is taken for that of the latest check. This affects whom
@@ -18,6 +18,9 @@ struct last_check {
     uint64_t position;      /* Of the half message. */
     struct check_candidate asked;
     bool answered;
+    /* The latest response, which may be to an earlier check, and its log time; 0 if none came. */
+    enum decision response;
+    uint64_t response_ms;
     /* A producer that said "rollback" and is not known to send to the topic; zeroed if none did. */
     struct check_candidate denier;
 };
@@ -30,11 +33,11 @@ struct last_checks {
 void last_checks_init(struct last_checks *checks);
 /* Frees all entries. The struct stays valid. */
 void last_checks_reset(struct last_checks *checks);
-/* Examines up to `max` transactions, and forgets those that are no longer pending. */
+/* Examines up to `max` transactions, and forgets those that are decided. */
 void last_checks_sweep(struct last_checks *checks, const struct machine *machine, size_t max);
 
 /* Notes a check-back that was sent. It also sweeps, so that there are at most about twice as many
- * entries as pending transactions. */
+ * entries as undecided transactions. */
 void last_checks_add(struct last_checks *checks, const struct machine *machine, uint64_t position,
                      struct check_candidate asked);
 

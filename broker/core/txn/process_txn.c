@@ -59,6 +59,19 @@ static void put_property(struct json_writer *json, const char *member, const str
     }
 }
 
+static void put_last_response(const struct broker *broker, struct json_writer *json,
+                              uint64_t position)
+{
+    const struct last_check *last = last_checks_find(&broker->txn->last_checks, position);
+    if (last != NULL && last->response_ms != 0) {
+        json_member_text(json, "lastResponse",
+                         slice_text(last->response == DECISION_UNKNOWN  ? "unknown"
+                                    : last->response == DECISION_COMMIT ? "commit"
+                                                                        : "rollback"));
+        json_member_int(json, "lastResponseTime", (int64_t)last->response_ms);
+    }
+}
+
 static void put_transaction(struct broker *broker, const struct listing *listing,
                             struct json_writer *json, const struct transaction *transaction,
                             const struct message *half)
@@ -87,6 +100,9 @@ static void put_transaction(struct broker *broker, const struct listing *listing
     json_member_int(json, "ageMs", (int64_t)(now - transaction->stored_ms));
     json_member_int(json, "nextCheckInMs", pending && due > 0 ? due : 0);
     json_member_int(json, "lastCheckTime", (int64_t)transaction->last_check_ms);
+    if (open && transaction->claim == CLAIM_NONE) {
+        put_last_response(broker, json, transaction->position);
+    }
     json_member_int(json, "decidedTime", open ? 0 : (int64_t)transaction->decided_ms);
     json_member_int(json, "visibleOffset", transaction->visible_offset);
     json_member_bool(json, "duplicate", transaction->claim == CLAIM_LOST);

@@ -137,12 +137,21 @@ struct check_candidate respondents_pick(struct broker *broker,
     return check_choose(&choice);
 }
 
-void respondents_on_unknown(struct broker *broker, uint64_t position)
+static struct last_check *note_response(struct broker *broker, uint64_t position,
+                                        enum decision response)
 {
     struct last_check *last = last_checks_find(&broker->txn->last_checks, position);
     if (last != NULL) {
         last->answered = true;
+        last->response = response;
+        last->response_ms = broker_now_ms(broker);
     }
+    return last;
+}
+
+void respondents_on_unknown(struct broker *broker, uint64_t position)
+{
+    (void)note_response(broker, position, DECISION_UNKNOWN);
 }
 
 /* Two checkers that disagree are the evidence that two services share a producer group. */
@@ -163,15 +172,13 @@ static void report_disagreement(struct broker *broker, const struct last_check *
 
 static void on_response(struct broker *broker, const struct operation_end *end)
 {
-    struct last_check *last = last_checks_find(&broker->txn->last_checks, end->half_position);
+    struct last_check *last = note_response(broker, end->half_position, end->decision);
     const struct transaction *half = machine_transaction_find(broker->machine, end->half_position);
     if (last == NULL || half == NULL || half->topic == NULL) {
-        respondents_on_unknown(broker, end->half_position);
         return;
     }
     struct slice group = name_slice(&half->group->name);
     struct slice topic = name_slice(&half->topic->name);
-    last->answered = true;
     if (end->decision == DECISION_COMMIT) {
         if (last->denier.client != 0 && last->denier.client != last->asked.client) {
             report_disagreement(broker, last, group, topic);

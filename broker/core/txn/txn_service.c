@@ -39,6 +39,7 @@ static void on_tick(struct broker *broker)
     twin_holders_tick(state->twin_holders);
     publication_tick(state->publication);
     commit_searches_tick(broker);
+    contradiction_census_tick(broker);
     if (broker->counters.ticks % SWEEP_TICKS == 0) {
         half_senders_sweep(&state->senders, &broker->channels, SWEPT_MAX);
         last_checks_sweep(&state->last_checks, broker->machine, SWEPT_MAX);
@@ -54,6 +55,7 @@ static void on_publish(struct broker *broker)
 static void on_role_changed(struct broker *broker)
 {
     last_checks_reset(&broker->txn->last_checks);
+    contradiction_census_reset(&broker->txn->census);
     check_delays_reset(&broker->txn->check_delays);
 }
 

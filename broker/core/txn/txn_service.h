@@ -14,6 +14,7 @@
 #include "broker/core/txn/checker.h"
 #include "broker/core/txn/claimer.h"
 #include "broker/core/txn/commit_search.h"
+#include "broker/core/txn/contradiction_census.h"
 #include "broker/core/txn/half_senders.h"
 #include "broker/core/txn/last_checks.h"
 #include "broker/core/txn/respondents.h"
@@ -26,6 +27,7 @@ struct txn_state {
     struct check_delays check_delays;
     struct claimer claimer;
     struct reviewer *reviewer;
+    struct contradiction_census census;
     struct twin_holders *twin_holders;
     struct publication *publication;
     struct commit_searches commit_searches;

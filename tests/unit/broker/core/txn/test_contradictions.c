@@ -1,9 +1,12 @@
 /* Provisional rollbacks, and decisions that contradict a final one. */
+#include "broker/core/observe/observe_service.h"
 #include "broker/machine/transactions/contradictions.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "tests/support/test.h"
 #include "tests/unit/broker/core/txn/twin_fixture.h"
+
+#include <stdio.h>
 
 #define COMMIT "8"
 #define ROLLBACK "12"
@@ -187,6 +190,65 @@ static void a_commit_without_its_topic_is_not_called_undecided(void **state)
     assert_shown("committed while its topic was deleted");
 }
 
+static void the_checkers_last_response_is_shown_also_after_the_expiry(void **state)
+{
+    (void)state;
+    struct half checked;
+    twins.own.pipe->replica->settings.transaction_check_max = 1;
+    connect_producer(twins.own.pipe);
+    twins_advance(6000);
+    assert_true(receive_check(twins.own.pipe, &checked));
+    assert_shown("\"asked, waiting for the response\"");
+    answer("0");
+    assert_shown("\"asked, waiting for the next check\"");
+    assert_shown("\"lastResponse\":\"unknown\"");
+    twins_advance(GRACE_MS);
+    assert_shown("\"state\":\"expired\"");
+    assert_shown("\"lastResponse\":\"unknown\"");
+    answer(ROLLBACK);
+    assert_shown("\"lastResponse\":\"rollback\"");
+}
+
+static void contradict(const char *group, unsigned number)
+{
+    char properties[128];
+    snprintf(properties, sizeof properties,
+             "UNIQ_KEY\001%s%u\002TRAN_MSG\001true\002PGROUP\001%s\002", group, number, group);
+    harness_send(twins.own.pipe, REQUEST_SEND_MESSAGE_V2, 1, 0, slice_text("pay"), "a", group, "b",
+                 "T", "c", "TBW102", "d", "4", "e", "2", "f", "4", "g", "1700000000001", "h", "0",
+                 "i", properties, NULL);
+    harness_commit(twins.own.harness);
+    twins.own.half = receive_half(twins.own.pipe);
+    assert_int_equal(end_half(twins.own.pipe, &twins.own.half, ROLLBACK, group), 0);
+    assert_int_not_equal(end_half(twins.own.pipe, &twins.own.half, COMMIT, group), 0);
+}
+
+static bool is_reported(const char *text)
+{
+    struct buf report = {0};
+    twins_advance(2000);
+    observe_report(&twins.own.pipe->replica->broker, &report);
+    bool found = strstr(buf_text(&report), text) != NULL;
+    buf_close(&report);
+    return found;
+}
+
+static void many_contradictions_hide_none_of_another_producer_group(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 600; i++) {
+        contradict("Many", i);
+    }
+    contradict("One", 0);
+    assert_true(is_reported("\"producerGroup\":\"One\""));
+    assert_true(is_reported("\"count\":600"));
+    harness_reopen(twins.own.pipe->replica);
+    assert_int_equal(settle("dismiss", false), 0);
+    contradict("Next", 0);
+    assert_false(is_reported("\"producerGroup\":\"One\""));
+    assert_true(is_reported("\"producerGroup\":\"Next\""));
+}
+
 #define TEST(test) cmocka_unit_test_setup_teardown(test, twins_setup, twins_teardown)
 
 int main(void)
@@ -204,6 +266,8 @@ int main(void)
         TEST(a_rolled_back_repeat_is_no_reason_to_undo),
         TEST(a_resend_says_how_to_get_its_topic_back),
         TEST(a_commit_without_its_topic_is_not_called_undecided),
+        TEST(the_checkers_last_response_is_shown_also_after_the_expiry),
+        TEST(many_contradictions_hide_none_of_another_producer_group),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
