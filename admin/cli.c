@@ -89,6 +89,7 @@ static const struct cli_command *const nouns[] = {
     dlq_commands,
     loss_commands,
     offset_commands,
+    offset_skip_commands,
     config_commands,
     user_commands,
     acl_commands,

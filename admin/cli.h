@@ -174,6 +174,7 @@ extern const struct cli_command message_commands[];
 extern const struct cli_command dlq_commands[];
 extern const struct cli_command loss_commands[];
 extern const struct cli_command offset_commands[];
+extern const struct cli_command offset_skip_commands[];
 extern const struct cli_command bench_commands[];
 extern const struct cli_command profile_commands[];
 extern const struct cli_command restart_commands[];

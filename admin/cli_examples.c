@@ -91,6 +91,7 @@ static const struct {
     {"loss list", "--group billing"},
     {"loss dismiss", "--all --dry-run"},
     {"offset reset", "-g billing -T orders --time '15m ago'"},
+    {"offset skip", "-g billing orders/broker-a/0@0 --dry-run"},
     {"config list", ""},
     {"config get", "fileReservedTime"},
     {"config set", "fileReservedTime=168"},

@@ -71,6 +71,7 @@ static const struct endpoint endpoints[] = {
      .flags = {"broker", "keep-offsets"}},
     {offset_commands, "reset", ENDPOINT_ACTION,
      .flags = {"group", "topic", "time", "earliest", "latest", "offset", "queue", "broker"}},
+    {offset_skip_commands, "skip", ENDPOINT_ACTION, .arguments = {"message"}, .flags = {"group"}},
     {user_commands, "list", ENDPOINT_METADATA, .flags = {"broker"}},
     {user_page_commands, "rights", ENDPOINT_METADATA, .arguments = {"resource"}},
     {user_page_commands, "create", ENDPOINT_ACTION, .arguments = {"user", "secret", "type"}},
@@ -188,12 +189,12 @@ static bool bind_flag(struct cli *cli, struct invocation *call, const char *name
 static bool bind_sort(struct cli *cli, struct invocation *call, const char *value)
 {
     static const char *const figures[] = {
-        "messages", "bytes",   "rate",  "consumeRate",    "lag",
-        "queues",   "urgency", "lagMs", "retriesWaiting", "deadLetters"};
+        "messages", "bytes", "rate",           "consumeRate", "lag",       "queues",
+        "urgency",  "lagMs", "retriesWaiting", "deadLetters", "finishRate"};
     if (index_of(figures, OUTPUT_COUNT(figures), value) < 0) {
         cli_fail(cli, CLI_USAGE,
                  "sort: expected messages, bytes, rate, consumeRate, lag, queues, urgency, lagMs, "
-                 "retriesWaiting or deadLetters");
+                 "retriesWaiting, deadLetters or finishRate");
         return false;
     }
     call->page.sort = value;

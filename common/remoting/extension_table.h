@@ -261,6 +261,10 @@
         "`index` from LOSS_LIST, optional `group`, `topic`",                                       \
         "Removes the matching records that have not grown since. Returns the matching ones "       \
         "that remain, as LOSS_LIST does")                                                          \
+    SERVED(SKIP_MESSAGE, 7264, LEADER, ACL_UPDATE, RESET, MESSAGES, 0, process_skip_message,       \
+        "`group`, `topic`, `queueId`, `offset`",                                                   \
+        "[Skips that message](offsets.md#skip-one-message) if the group is at it. Returns "        \
+        "`replayedMax` and `held`")                                                                \
     SERVED(SUMMARY, 7280, LEADER, ACL_GET | ACL_LIST, STORED, NOTHING, 0, process_summary,         \
         "`table` (topics, groups or lags), optional `raftmqPage`",                                 \
         "Returns one page of `rows`, and in `next` the `raftmqPage` of the following one. "        \

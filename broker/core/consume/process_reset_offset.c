@@ -5,12 +5,12 @@
  * Source: AdminBrokerProcessor.resetOffset with useServerSideResetOffset. */
 #include "broker/core/broker.h"
 #include "broker/core/consume/processors.h"
+#include "broker/core/consume/reset_notice.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/replication/several.h"
 #include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/body_stats.h"
-#include "common/remoting/codes.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -94,28 +94,6 @@ static enum status targets(struct broker *broker, struct request *request,
     return machine_index_status(broker->machine); // The misses of all queues are loaded together.
 }
 
-static bool tell_member(struct broker *broker, const struct reset_call *call,
-                        struct channel *channel)
-{
-    struct command request;
-    struct buf body = {0};
-    if (channel->language == LANGUAGE_CPP) {
-        offset_table_encode_for_cpp(call->offsets, call->count, &body);
-    } else {
-        offset_table_encode(call->offsets, call->count, &body);
-    }
-    command_init_request(&request, REQUEST_RESET_CONSUMER_CLIENT_OFFSET, 0);
-    request.flag = COMMAND_FLAG_ONEWAY;
-    command_add(&request, "topic", name_slice(&call->topic));
-    command_add(&request, "group", name_slice(&call->group));
-    command_add(&request, "timestamp", slice_text("0")); // Required, but only logged.
-    command_add(&request, "isForce", slice_text("true"));
-    request.body = buf_slice(&body);
-    bool sent = channel_send_request(&broker->channels, channel, &request);
-    buf_close(&body);
-    return sent;
-}
-
 /* Members of a broadcasting group keep their own offsets, so each must be told. */
 static enum status tell_broadcasters(struct broker *broker, const struct reset_call *call)
 {
@@ -128,7 +106,8 @@ static enum status tell_broadcasters(struct broker *broker, const struct reset_c
     bool all = true;
     struct membership **members = client_group_clients(group, &count);
     for (size_t i = 0; i < count; i++) {
-        all &= tell_member(broker, call, members[i]->channel);
+        all &= reset_notice_send(broker, members[i]->channel, &call->group, &call->topic,
+                                 call->offsets, call->count);
     }
     free(members);
     return all ? STATUS_OK : STATUS_OVERLOADED;

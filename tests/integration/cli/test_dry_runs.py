@@ -34,6 +34,8 @@ REHEARSED = [
     ("message resend", "Doomed broker-a:0:0 Nobody"),
     ("offset reset", "-g Readers -T Doomed -b broker-a -q 0 --offset 1"),
     ("offset reset", "-g Readers -T Doomed -b broker-a -q 0 --offset 99"),
+    ("offset skip", "-g Readers Doomed/broker-a/0@1"),
+    ("offset skip", "-g Readers Doomed/broker-a/0@0"),
     ("offset reset", "-g Nobody -T Doomed --latest"),
     ("offset reset", "-g Readers -T %LMQ%door --earliest"), ("topic delete", "%LMQ%door"),
     ("topic delete", "%LMQ%door"), ("group delete", "Readers"), ("group delete", "Readers"),

@@ -29,6 +29,7 @@ WITH_A_GROUP_DOWN = {
     "group list": "", "group describe": "Billing", "topic rates": "Orders", "producer list": "",
     "message resend": "Orders broker-b:0:0 Billing",
     "offset reset": "-g Billing -T Orders --earliest",
+    "offset skip": "-g Billing Orders/broker-b/0@0",
     "txn list": "", "txn resolve": "rollback --yes", "txn forget": "broker-z",
     "cluster accept-revert": "",
     **dict.fromkeys(("txn show", "txn commit", "txn rollback", "txn recheck", "txn resend",

@@ -228,6 +228,7 @@ class OddValues(OnOneNode):
             "leader/transfer": "broker member temporary undo",
             "node/drain": "node undo", "txn/commit": "id force",
             "topic/create": "topic queues broker perm order attributes",
+            "offset/skip": "group message",
             "offset/reset": "group topic time earliest latest offset queue broker",
             "txn/resolve": "action state key before",
             "message/send": "topic body tag keys property",

@@ -76,6 +76,7 @@ CALLS = {
     "topic resize": "New -q 9 --move-keys", "topic withdraw": "New -b broker-c -g 0 --move-keys",
     "topic expand": "New --move-keys", "topic delete": "New", "group delete": "New",
     "offset reset": "-g Gpop -T T --earliest", "txn recheck": "{half}", "txn commit": "{half}",
+    "offset skip": "-g Gpop T/broker-a/0@999999",
     "txn rollback": "{other_half}", "txn forget": "broker-z",
     "txn resolve": "rollback --yes", "txn resend": "{half}", "txn dismiss": "{half}",
     "user create": "made --file {file}", "user update": "made --status disable",
@@ -96,7 +97,7 @@ CALLS = {
     "config unset": "logSizeMax", "node drain": "3 --client-refresh 0 --force",
 }
 # A healthy cluster has nothing for these to act on, so they end as they do for a super user.
-AS_FOR_ADMIN = {"backup delete", "backup rekey", "txn resend", "txn dismiss",
+AS_FOR_ADMIN = {"backup delete", "backup rekey", "txn resend", "txn dismiss", "offset skip",
                 "message recall", "txn forget", "node add", "node promote", "node remove",
                 "node replace", "group unsafe-recover", "group accept-loss",
                 "broker-group unsafe-recover", "broker-group accept-loss", "cluster accept-revert",

@@ -1,0 +1,128 @@
+/* raftmq offset skip: a consumer group gives up the one message that blocks it. */
+#include "admin/cluster/requests/fan_out.h"
+#include "admin/format/output.h"
+#include "common/base/decimal.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/names.h"
+
+#include <string.h>
+
+struct skip_options {
+    const char *group;
+};
+
+struct place {
+    struct name topic;
+    struct name broker;
+    int64_t queue_id;
+    int64_t offset;
+};
+
+static const struct skip_options defaults = {0};
+
+static const struct cli_flag flags[] = {
+    {'g', "group", CLI_TEXT, "NAME", "the consumer group", offsetof(struct skip_options, group), 0,
+     0},
+    {0},
+};
+
+static const struct column members[] = {{"group", "group"},
+                                        {"message", "message"},
+                                        {"result", "result"},
+                                        {"replayed at most", "replayedMax"},
+                                        {"held behind it", "held"}};
+
+static bool parse_place(const char *text, struct place *place)
+{
+    const char *first = strchr(text, '/');
+    const char *last = strrchr(text, '/');
+    const char *at = last == NULL ? NULL : strchr(last, '@');
+    return first != NULL && at != NULL && first > text && last > first + 1 &&
+           name_set(&place->topic, slice_of(text, (size_t)(first - text))) &&
+           name_set(&place->broker, slice_of(first + 1, (size_t)(last - first - 1))) &&
+           decimal_parse(slice_of(last + 1, (size_t)(at - last - 1)), &place->queue_id) &&
+           decimal_parse(slice_text(at + 1), &place->offset) && place->offset >= 0 &&
+           place->queue_id >= 0 && place->queue_id < QUEUES_PER_TOPIC_MAX;
+}
+
+static enum cli_exit skip_at(struct cli *cli, const struct broker_data *broker, const char *group,
+                             const struct place *place, const char *message)
+{
+    struct draft request;
+    struct cli_reply reply = {0};
+    int64_t held = 0;
+    int64_t replayed = 0;
+    draft_init_json(&request, REQUEST_RAFTMQ_SKIP_MESSAGE, 1);
+    draft_text(&request, "group", slice_text(group));
+    draft_text(&request, "topic", name_slice(&place->topic));
+    draft_number(&request, "queueId", place->queue_id);
+    draft_number(&request, "offset", place->offset);
+    enum cli_exit code = call_leader(cli, broker, &request.command, &reply);
+    if (code == CLI_OK &&
+        (reply.unchecked || reply.command.code == RESPONSE_REQUEST_CODE_NOT_SUPPORTED)) {
+        code = cli_fail(
+            cli, CLI_FAILED,
+            "%.*s needs raftmq 0.7 to skip one message; use `raftmq offset reset --offset`",
+            SLICE_ARGS(broker->name));
+    } else if (code == CLI_OK && reply.command.code != RESPONSE_SUCCESS) {
+        code = cli_refused(cli, broker->name, &reply.command);
+    } else if (code == CLI_OK &&
+               (command_i64(&reply.command, "held", true, &held) != STATUS_OK ||
+                command_i64(&reply.command, "replayedMax", true, &replayed) != STATUS_OK)) {
+        code = cli_nonsense(cli, broker->name);
+    }
+    if (code == CLI_OK) {
+        output_object(cli,
+                      json_pack("{s:s, s:s, s:o, s:I, s:I}", "group", group, "message", message,
+                                "result", json_outcome(cli, "skipped"), "replayedMax",
+                                (json_int_t)replayed, "held", (json_int_t)held),
+                      members, OUTPUT_COUNT(members));
+    }
+    cli_reply_close(&reply);
+    return code;
+}
+
+static enum cli_exit run_skip(struct cli *cli, const void *opaque, char **arguments)
+{
+    const struct skip_options *options = opaque;
+    struct place place;
+    if (options->group == NULL || !group_name_valid(slice_text(options->group))) {
+        return cli_fail(cli, CLI_USAGE, "--group needs the name of a consumer group");
+    }
+    if (!parse_place(arguments[0], &place)) {
+        return cli_fail(cli, CLI_USAGE,
+                        "expected TOPIC/BROKER/QUEUE@OFFSET, such as orders/broker-a/0@17");
+    }
+    struct fan_out fan;
+    fan_open_topic(cli, &fan, place.topic.text, place.broker.text);
+    FAN_OUT(broker, &fan)
+    {
+        fan_note(&fan, skip_at(cli, broker, options->group, &place, arguments[0]));
+    }
+    enum cli_exit code = fan_end(&fan, FAN_NOT_CHANGED);
+    fan_close(&fan);
+    return code;
+}
+
+const struct cli_command offset_skip_commands[] = {
+    {
+        .noun = "offset",
+        .verb = "skip",
+        .arguments = "-g GROUP TOPIC/BROKER/QUEUE@OFFSET",
+        .summary = "Skip the one message that blocks a consumer group",
+        .notes = "The finding queue-stuck names the message. If the group is no longer at it,\n"
+                 "the command fails and changes nothing. A consumer that pulls without order\n"
+                 "gets the later messages of that queue again. Restart a consumer whose listener\n"
+                 "never returns, or a push consumer that holds messages behind this one.\n",
+        .arguments_min = 1,
+        .arguments_max = 1,
+        .flags = flags,
+        .defaults = &defaults,
+        .options_size = sizeof defaults,
+        .run = run_skip,
+        .preview = run_skip,
+    },
+    {.noun = NULL},
+};
