@@ -1,5 +1,6 @@
 // The findings of the status and of doctor, for the top of the overview and of other pages.
 import { ApiError, explain, get } from "./api.js";
+import { blockerRows } from "./blockers.js";
 import { wordsOf } from "./findings.js";
 import { t } from "./language.js";
 import { viewer } from "./rights.js";
@@ -37,13 +38,13 @@ const withCode = (text) => text.split("`").map((part, index) => index % 2 ? h("c
 const row = (label, tone, ...content) =>
   h("li", {}, h("span", {}, badge(label, tone)), h("div", "wrap", ...content));
 
-/** @param {Finding} finding */
-function findingRow(finding) {
+/** @param {Finding} finding @param {string[]} skippable */
+function findingRow(finding, skippable = []) {
   const { detail, remedy } = wordsOf(finding);
   const target = targetOf(finding);
   const elsewhere = target && target !== location.hash.split("?")[0];
   const element = row(...SEVERITIES[finding.severity], elsewhere ? h("a", { href: target }, detail) : detail,
-    h("small", {}, ...withCode(remedy)));
+    h("small", {}, ...withCode(remedy)), ...blockerRows(finding, skippable));
   element.title = finding.code;
   return element;
 }
@@ -51,9 +52,12 @@ function findingRow(finding) {
 /** @param {Finding} finding */
 const keyOf = ({ code, subject }) => `${code}/${subject}`;
 
-/** The findings about one consumer group or topic; nothing if there are none. @param {Finding[]} findings */
-export function findingsCard(findings) {
-  const rows = findings.map(findingRow);
+/**
+ * The findings about one consumer group or topic; nothing if there are none.
+ * @param {Finding[]} findings @param {string[]} skippable The topics whose blocking messages get a button.
+ */
+export function findingsCard(findings, skippable = []) {
+  const rows = findings.map((finding) => findingRow(finding, skippable));
   const rest = rows.splice(FINDINGS_SHOWN);
   return rows.length > 0 && card(t`Needs attention`, h("ul", "concerns", ...rows),
     rest.length > 0 && h("details", {}, h("summary", "pager", t`Show more`), h("ul", "concerns", ...rest)));
@@ -76,7 +80,7 @@ export function attention(signal, concerns = () => true,
   function draw() {
     const all = [...new Map([...measured ?? [], ...current].map((each) => [keyOf(each), each])).values()];
     const rows = all.filter(concerns)
-      .sort((a, b) => ORDER.indexOf(a.severity) - ORDER.indexOf(b.severity)).map(findingRow);
+      .sort((a, b) => ORDER.indexOf(a.severity) - ORDER.indexOf(b.severity)).map((finding) => findingRow(finding));
     if (failure) rows.push(failure);
     else if (!measured) rows.push(h("li", "muted", t`Checking…`));
     if (rows.length === 0) rows.push(row(t`All clear`, "good", allClear));

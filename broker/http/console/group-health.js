@@ -12,8 +12,8 @@ const STATES = {
   "stuck": [t`Stuck`, "bad", t`Messages wait in queues that make no progress.`],
   "failing": [t`Failing`, "bad", t`Its consumers fail on most messages.`],
   "misconfigured": [t`Misconfigured`, "bad", t`Messages may be skipped, repeated or out of order.`],
-  "unattended": [t`Unattended`, "warn", t`Messages wait, and no consumer is connected.`],
-  "lagging": [t`Lagging`, "warn", t`Its consumers do not keep up.`],
+  "unattended": [t`Unattended`, "", t`Messages wait, and no consumer is connected.`],
+  "lagging": [t`Lagging`, "", t`Some messages have waited for a while.`],
   "dead-letters": [t`Has dead letters`, "warn", t`Some messages have used up their retries.`],
   "warning": [t`Warning`, "warn", t`A finding needs attention.`],
   "retrying": [t`Retrying`, "warn", t`Some messages have failed, and will be delivered again.`],
@@ -23,15 +23,27 @@ const STATES = {
   "offline": [t`Offline`, "", t`No consumer of this group is connected.`],
 };
 
-/** @param {string} state */
-export function stateBadge(state) {
-  const [label, tone, title] = STATES[state];
+/**
+ * Messages also wait for a batch job or a long task, so that alone is shown as a plain fact.
+ * @param {GroupHealth} group @returns {[label: string, tone: Tone, meaning: string]}
+ */
+function describe({ state, findings = [] }) {
+  const [label, , meaning] = STATES[state];
+  const behind = findings.some(({ code }) => code === "consumer-lag" || code === "queue-hot");
+  const warns = behind || findings.some(({ severity }) => severity !== "note");
+  if (!warns || (state !== "lagging" && state !== "unattended")) return STATES[state];
+  return [label, "warn", behind && state === "lagging" ? t`Its consumers do not keep up.` : meaning];
+}
+
+/** @param {GroupHealth} group */
+export function stateBadge(group) {
+  const [label, tone, title] = describe(group);
   return Object.assign(badge(label, tone), { title });
 }
 
-/** @param {string} state */
-export function verdict(state) {
-  const [label, tone, meaning] = STATES[state];
+/** @param {GroupHealth} group */
+export function verdict(group) {
+  const [label, tone, meaning] = describe(group);
   return h("p", `banner row verdict ${tone || "card"}`, h("strong", {}, label), meaning);
 }
 

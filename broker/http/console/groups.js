@@ -1,10 +1,12 @@
 // Consumer groups: state, lag, queue owners, members and settings.
 import { absent, get, post } from "./api.js";
 import { findingsCard } from "./attention.js";
+import { skippableTopics } from "./blockers.js";
 import { keptUntil } from "./deadline.js";
 import { actionButton, field, given } from "./dialogs.js";
 import { age, backlog, lagChart, stateBadge, stateLinks, verdict } from "./group-health.js";
 import { t } from "./language.js";
+import { reason } from "./reasons.js";
 import { may, rightsOn, viewer } from "./rights.js";
 import {
   back, badge, banner, button, card, count, empty, h, heading, href, link, pageOf, pager, paging, perSecond,
@@ -30,7 +32,7 @@ const createButton = () => actionButton(t`Create group`, {
 
 /** @type {[string, string][]} */
 const ORDERS = [
-  ["", t`Worst first`], ["name", t`By name`], ["consumeRate", t`By rate out`], ["lag", t`By lag`],
+  ["", t`Worst first`], ["name", t`By name`], ["finishRate", t`By finish rate`], ["lag", t`By lag`],
   ["lagMs", t`By oldest unread`], ["retriesWaiting", t`By retries`], ["deadLetters", t`By dead letters`],
 ];
 
@@ -58,10 +60,10 @@ export async function groups(route) {
     table(items, [
       [sortLink(route, t`Group and topics`, "name"), (row) =>
         twoLines(may(row.rights, "Get") ? link("groups", row.group) : row.group, topicNames(row.topics))],
-      [sortLink(route, t`State`, ""), (row) => h("div", "row state", stateBadge(row.state),
+      [sortLink(route, t`State`, ""), (row) => h("div", "row state", stateBadge(row),
         row.brokers.some(({ enabled }) => !enabled) && badge(t`Disabled`, "warn"))],
       [t`Members`, (row) => count(row.memberCount), "number"],
-      [sortLink(route, t`Rate out`, "consumeRate"), (row) => perSecond(row.consumeRate), "number"],
+      [sortLink(route, t`Finished`, "finishRate"), (row) => perSecond(row.finishRate), "number"],
       [sortLink(route, t`Lag`, "lag"), (row) => backlog(row.lag), "number"],
       [sortLink(route, t`Oldest unread`, "lagMs"), (row) => age(row.lag && row.lagMs), "number"],
       [sortLink(route, t`Retrying`, "retriesWaiting"), (row) => backlog(row.retriesWaiting), "number"],
@@ -129,7 +131,7 @@ const deleteButton = (group, members) => actionButton(t`Delete`, {
   effect: t`The group and its offsets are deleted. This cannot be undone.`
     + (members > 0 ? ` ${t`Stop its consumers first, or they may create it again.`}` : ""),
   preview: () => post("group/delete", { group, "dry-run": true }).then(({ items }) =>
-    table(items, [[t`Broker group`, (row) => row.broker], [t`Result`, (row) => row.result]])),
+    table(items, [[t`Broker group`, (row) => row.broker], [t`Result`, (row) => reason(row.result)]])),
   async run() {
     await post("group/delete", { group });
     location.hash = href("groups");
@@ -179,6 +181,7 @@ const settingsCard = ({ settings }) => settings.length > 0 && card(t`Settings`, 
 export async function group(route) {
   const found = await get("group/describe", { group: route.name });
   const rights = await rightsOn(`Group:${route.name}`);
+  const skippable = may(rights, "Update") ? await skippableTopics(found.findings) : [];
   const { lag, lagMs, members, queues } = found;
   route.signal.throwIfAborted();
   members.sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0));
@@ -189,13 +192,17 @@ export async function group(route) {
     heading(route.name, back("groups", t`Consumer groups`), h("div", "row", button(t`Refresh`, refresh),
       may(rights, "Create") && editButton(route.name), may(rights, "Update") && resetButton(route.name, topics),
       may(rights, "Delete") && deleteButton(route.name, members.length))),
-    verdict(found.state),
+    verdict(found),
     found.disagreeing > 0 && banner(t`The members' subscriptions disagree, so messages may be skipped.
       All consumers of a group must subscribe alike.`, "bad"),
-    findingsCard(found.findings),
+    findingsCard(found.findings, skippable),
     stats([
-      [t`Lag`, queues.length > 0 ? count(lag) : "–"], [t`Oldest unread`, age(lagMs)],
-      [t`Rate out`, perSecond(found.consumeRate)], [t`Members`, count(members.length)],
+      [t`Lag`, queues.length > 0 ? count(lag) : "–"], [t`In flight`, count(found.inFlight)],
+      [t`Oldest unread`, age(lagMs)], [t`Members`, count(members.length)],
+    ]),
+    stats([
+      [t`Delivered`, perSecond(found.consumeRate)], [t`Finished`, perSecond(found.finishRate)],
+      [t`Failed`, perSecond(found.failRate)],
       [t`Retrying`, backlog(found.retriesWaiting)], [t`Dead letters`, deadLetters(route.name, found.deadLetters)],
     ]),
     queues.length > 0 && lagChart(found, route.signal),

@@ -1,8 +1,8 @@
 // Messages: rows of a table, the full view of one, and its timeline.
-import { explain } from "./api.js";
 import { openDialog } from "./dialogs.js";
 import { t, term } from "./language.js";
 import { messageActions } from "./message-actions.js";
+import { reason } from "./reasons.js";
 import {
   banner, button, empty, facts, h, href, link, navigate, plural, table, time, twoLines,
 } from "./ui.js";
@@ -124,5 +124,5 @@ export const continuation = (route, { cursor, timedOut }) => cursor && h("div", 
 export const timeline = (events) => h("ol", "timeline", ...events.map(({ eventTime, event, group, detail }) =>
   h("li", event === "dead letter" ? "failed" : eventTime > 0 || SETTLED.includes(event) ? "" : "open",
     h("div", "row", h("strong", {}, term(event)), group && link("groups", group)),
-    h("p", "wrap", explain(detail)),
+    h("p", "wrap", reason(detail)),
     eventTime > 0 && h("small", {}, time(eventTime, true)))));

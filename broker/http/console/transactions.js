@@ -4,8 +4,9 @@ import { keptUntil } from "./deadline.js";
 import { actionButton, field } from "./dialogs.js";
 import { t } from "./language.js";
 import { bodyView, excerpt } from "./messages.js";
+import { reason } from "./reasons.js";
 import {
-  back, badge, banner, button, capitalize, card, count, empty, facts, h, heading, href, link, pageOf, pager,
+  back, badge, banner, button, card, count, empty, facts, h, heading, href, link, pageOf, pager,
   plural, refresh, search, select, spanText, table, tabs, time, toolbar, twoLines,
 } from "./ui.js";
 
@@ -27,9 +28,9 @@ const toneOf = ({ state, provisional }) => TONES[provisional ? "rolledback" : st
 const isOpen = (state) => state === "pending" || state === "expired";
 
 /** Without the hint at CLI commands that follows a semicolon. @param {Transaction} txn */
-const why = (txn) => capitalize(
+const why = (txn) => reason(
   txn.state === "expired" || txn.contradiction || txn.resendable
-    ? txn.why.replace(/;[^;]*\btxn (commit|rollback|resend|dismiss).*/, "") : txn.why);
+    ? txn.why.replace(/;[^;]*\btxn (commit|rollback|resend|dismiss)[^;]*/, "") : txn.why);
 
 /**
  * Decides what its dry run has listed: if the filter matches others by then, nothing is decided.
@@ -100,6 +101,7 @@ function timeline(txn) {
   return h("ol", "timeline",
     step(t`Half message stored`, time(txn.storedTime)),
     txn.lastCheckTime > 0 && step(t`Producer last checked (${txn.attempts} so far)`, time(txn.lastCheckTime)),
+    txn.lastResponse === "unknown" && step(t`Its checker said unknown`, time(txn.lastResponseTime ?? 0)),
     txn.provisional && step(t`Its checker said rollback`, t`Only the confirmation is missing`),
     txn.state === "pending" && !txn.claiming && step(t`Next check`, txn.next === "due" ? t`Due now` : t`In ${spanText(txn.next)}`, "open"),
     txn.state === "expired" && !txn.claiming && step(t`Expired`, t`The broker has stopped checking`),
@@ -115,7 +117,7 @@ function timeline(txn) {
 
 /** @param {Transaction} txn */
 function messageCard({ message, messageError }) {
-  if (!message) return card(t`Message`, h("p", "padded muted", capitalize(messageError ?? t`not shown`)));
+  if (!message) return card(t`Message`, h("p", "padded muted", reason(messageError ?? t`not shown`)));
   return card(t`Message`, h("div", "padded stack",
     bodyView(message),
     h("h3", {}, t`Properties`),
@@ -126,7 +128,7 @@ function messageCard({ message, messageError }) {
 function actions({ id, topic, state, claiming, queueMissing }) {
   /** @param {boolean} force */
   const commit = (force) => post("txn/commit", { id, force: String(force) }).then((outcome) =>
-    outcome.claiming || outcome.duplicate ? `${capitalize(outcome.why ?? "")}.` : t`The transaction was committed.`);
+    outcome.claiming || outcome.duplicate ? reason(outcome.why) : t`The transaction was committed.`);
   return [
     !claiming && actionButton(t`Recheck`, {
       title: t`Recheck ${id}`,
@@ -172,7 +174,7 @@ function remedies({ id, topic, contradiction, resendable }) {
           ? t`. Confirm first that it was committed and that they never got it`
           : t`, unless another broker group delivers a copy`}. This cannot be undone.`,
       run: () => post("txn/resend", { id, force: String(force) }).then((outcome) =>
-        outcome.claiming || outcome.duplicate ? `${capitalize(outcome.why ?? "")}.` : t`The message was sent anew.`),
+        outcome.claiming || outcome.duplicate ? reason(outcome.why) : t`The message was sent anew.`),
     }),
   ];
 }

@@ -17,7 +17,7 @@ interface Page<Item> extends Caveat { total: number; items: Item[]; cursor?: str
 /** Of an action. Its rows are those of its command, so each caller knows their type. */
 interface Outcome extends Plan {
   items: any[]; total?: number; notice?: string; replayed?: number; why?: string; claiming?: boolean;
-  duplicate?: boolean; broker?: string; queue?: number; offset?: number;
+  duplicate?: boolean; broker?: string; queue?: number; offset?: number; held?: number; replayedMax?: number;
 }
 
 interface Session {
@@ -72,7 +72,7 @@ interface Transaction extends Deadline {
   storedTime: number; lastCheckTime: number; decidedTime: number; visibleOffset: number;
   keys?: string; claiming?: boolean; queueMissing?: boolean; message?: Message; messageError?: string;
   contradiction?: "lost" | "delivered" | "unproven"; contradictionOpen?: boolean; contradictedTime?: number;
-  resendable?: boolean;
+  resendable?: boolean; lastResponse?: string; lastResponseTime?: number;
 }
 
 interface Message {
@@ -96,6 +96,7 @@ interface GroupSettings {
 /** The figures need Get, and leaders of release 0.6 or later. */
 interface GroupHealth {
   state: string; findings: Finding[]; topics?: string[]; memberCount?: number; consumeRate?: number;
+  finishRate?: number; failRate?: number; inFlight?: number;
   lagMs?: number; retriesWaiting?: number; deadLetters?: number;
 }
 

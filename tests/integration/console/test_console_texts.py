@@ -20,6 +20,16 @@ VERBATIM = {
     "All", "Sub,Get", "Pub,Sub,Get", "Get,List", "log damaged", "no room", "no replica answers",
     "handing over", "waiting for node ",
 }
+# The functions that word the reasons in the API.
+REASONS = {
+    "broker/core/txn/checker.c": "expiry_reason asked_reason checker_reason",
+    "broker/core/txn/claimer.c": "report claimer_reason",
+    "broker/core/txn/contradiction_list.c": "put_why describe_denial",
+    "admin/cluster/messages/transactions.c": "add_last_response",
+    "admin/cluster/messages/consumer_states.c":
+        "of_delivery of_lite of_passed of_unread consumer_state_of",
+    "admin/commands/admin_txn.c": "add_message",
+}
 TOKEN = re.compile(r"""//.*|/\*[\s\S]*?\*/|(?<=[(,=] |.\()/(?:\[.*?\]|\\.|[^/\n])+/"""
                    r"""|"(?P<string>(?:\\.|[^"\\])*)"|(?P<mark>[`{}])""")
 TEMPLATE_PART = re.compile(r"((?:\\.|[^`\\])*?)(`|\$\{)")
@@ -93,6 +103,20 @@ class Texts(unittest.TestCase):
         for key, text in table("TEXTS"):
             self.assertEqual(set(re.findall(r"\{(\d*)\}", text)),
                              {str(n) for n in range(key.count("{}"))}, key)
+
+    def test_each_reason_has_a_translation(self):
+        code = "".join(re.findall(r"(?s) add_event\(events.*?\);", (
+            ROOT / "admin/commands/messages/admin_message_trace.c").read_text()))
+        for path, names in REASONS.items():
+            for name in names.split():
+                code += re.search(rf"(?ms)^\w[^\n]*\b{name}\(.*?^}}", (ROOT / path).read_text())[0]
+        code = re.sub(r'(?s)"\s+"|log_warn\(.*?\);', "", code)
+        phrases = {phrase.strip() for text in re.findall(r'"(.*?)"', code)
+                   for phrase in re.split(r"; |%[.*\dl]*[sd]?", text) if " " in phrase.strip()}
+        known = "\n".join(key for key, _ in table("CLAUSES") + table("TERMS"))
+        known += known.replace("it {} the", "it acknowledged the")
+        self.assertGreater(len(phrases), 90)
+        self.assertEqual({phrase for phrase in phrases if phrase not in known}, set())
 
     def test_each_health_has_a_translation(self):
         header = (CONSOLE.parents[2] / "common/base/cluster/health.h").read_text()
