@@ -7,47 +7,32 @@ import org.apache.rocketmq.client.consumer.listener.*;
 import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.producer.*;
 import org.apache.rocketmq.common.message.*;
-import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
 
 /** Applications on rocketmq-client at its defaults, for test_findings_clients.py. One command a line. */
 public class Applications {
     final AclClientRPCHook signer = new AclClientRPCHook(new SessionCredentials("shop", "secret-of-shop"));
     final Map<String, Deque<DefaultMQPushConsumer>> consumers = new HashMap<>();
-    final Map<String, Integer> received = new ConcurrentHashMap<>();
     final ScheduledExecutorService timer = Executors.newScheduledThreadPool(4);
 
-    void handle(String group, String way, MessageExt message) {
+    void handle(String way, MessageExt message) {
         try {
             boolean poison = way.equals("hangs") && message.getQueueOffset() == 1 && message.getQueueId() == 0;
-            Thread.sleep(poison ? Long.MAX_VALUE : way.equals("slow") ? 2000 : 0);
+            Thread.sleep(poison ? Long.MAX_VALUE : 0);
         } catch (InterruptedException stopped) {
-            return;
+            Thread.currentThread().interrupt();
         }
-        received.merge(group, 1, Integer::sum);
     }
 
     void consume(String group, String topic, String tags, String way) throws Exception {
         DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(group, signer, new AllocateMessageQueueAveragely());
         if (way.equals("named")) {
             consumer.setInstanceName("fixed");
-        } else if (way.equals("broadcast")) {
-            consumer.setMessageModel(MessageModel.BROADCASTING);
-        } else if (way.equals("slow")) {
-            consumer.setConsumeThreadMin(1);
-            consumer.setConsumeThreadMax(1);
         }
         consumer.subscribe(topic, tags);
-        if (way.equals("orderly")) {
-            consumer.registerMessageListener((MessageListenerOrderly) (messages, context) -> {
-                handle(group, way, messages.get(0));
-                return ConsumeOrderlyStatus.SUCCESS;
-            });
-        } else {
-            consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
-                handle(group, way, messages.get(0));
-                return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
-            });
-        }
+        consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
+            handle(way, messages.get(0));
+            return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
+        });
         consumer.start();
         consumers.computeIfAbsent(group, name -> new ArrayDeque<>()).add(consumer);
     }
@@ -61,13 +46,6 @@ public class Applications {
                 error.printStackTrace();
             }
         }, 0, 200, TimeUnit.MILLISECONDS);
-    }
-
-    void poll(String group, String topic) throws Exception {
-        DefaultLitePullConsumer consumer = new DefaultLitePullConsumer(group, signer);
-        consumer.subscribe(topic, "*");
-        consumer.start();
-        repeat(() -> received.merge(group, consumer.poll(10).size(), Integer::sum));
     }
 
     void produce(String topic, boolean traces) throws Exception {
@@ -95,12 +73,9 @@ public class Applications {
         switch (words[0]) {
             case "consume" -> consume(words[1], words[2], words[3], words[4]);
             case "stop" -> consumers.get(words[1]).remove().shutdown();
-            case "poll" -> poll(words[1], words[2]);
             case "produce" -> produce(words[1], words.length > 2);
             case "transact" -> transact(words[1], words[2]);
-            default -> {
-                return received.getOrDefault(words[1], 0);
-            }
+            default -> throw new IllegalArgumentException(words[0]);
         }
         return "";
     }

@@ -4,7 +4,6 @@ import java.io.*;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
-import java.util.concurrent.atomic.*;
 import org.apache.rocketmq.acl.common.*;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
@@ -67,12 +66,14 @@ public class Ways {
         }
     }
 
+    record Event(String kind, long nanos) {}
+
     static class Group {
         final String name;
         final Deque<Step> members = new ArrayDeque<>();
         final Queue<String> finished = new ConcurrentLinkedQueue<>();
         final Set<String> failedOnce = ConcurrentHashMap.newKeySet();
-        final AtomicInteger failures = new AtomicInteger();
+        final Queue<Event> events = new ConcurrentLinkedQueue<>();
         final Semaphore turn = new Semaphore(1, true);
         volatile String behaviour = "well";
         int starts;
@@ -93,10 +94,11 @@ public class Ways {
                 return false;
             }
             if (behaviour.equals("failing") || behaviour.equals("poisoned") && body.endsWith(":2")
-                || behaviour.equals("flaky") && body.endsWith("7") && failedOnce.add(body)) {
-                failures.incrementAndGet();
+                || behaviour.equals("flaky") && body.endsWith("7") && !failedOnce.contains(body)) {
+                events.add(new Event(failedOnce.add(body) ? "failed" : "failed-again", System.nanoTime()));
                 return false;
             }
+            events.add(new Event("finished", System.nanoTime()));
             return finished.add(body);
         }
 
@@ -297,7 +299,12 @@ public class Ways {
                 return SENT.getOrDefault(words[1], 0);
             }
             case "failures" -> {
-                return group(words[1]).failures;
+                return group(words[1]).failedOnce.size();
+            }
+            case "recent" -> {
+                long since = System.nanoTime() - TimeUnit.SECONDS.toNanos(Long.parseLong(words[3]));
+                return group(words[1]).events.stream()
+                    .filter(event -> event.nanos > since && event.kind.startsWith(words[2])).count();
             }
             case "finished" -> {
                 return String.join(" ", group(words[1]).finished);

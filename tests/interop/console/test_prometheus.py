@@ -5,20 +5,16 @@ import re
 import shutil
 import subprocess
 import unittest
-import urllib.parse
-import urllib.request
-from pathlib import Path
 
-from tests.integration.ports import port_run
 from tests.integration.remoting import pull
 from tests.testkit.archive.archives import DirectoryArchive
 from tests.testkit.clients.operations import end, heartbeat, send_half
 from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.clusters.prometheus import MONITORING, prometheus
 from tests.testkit.clusters.web import commit_offset, dead_letter, send
 from tests.testkit.codes import Request
 from tests.testkit.paths import ROOT
 
-MONITORING = ROOT / "deploy" / "monitoring"
 METRIC = r"\b(?:raftmq|rocketmq|process)_\w+"
 
 
@@ -29,28 +25,11 @@ class Prometheus(unittest.TestCase):
         archive = cls.enterClassContext(DirectoryArchive())
         cls.cluster = cls.enterClassContext(
             Cluster(http=True, settings={"electionTimeoutMs": 1000, **archive.settings}))
-        cls.start_prometheus()
+        cls.series = staticmethod(cls.enterClassContext(prometheus(cls.cluster)))
         cls.cluster.wait_ready()
         cls.cluster.create_topic("T")
         cls.pulled_bytes = sum(cls.load(group) for group in cls.cluster.group_names)
         cls.cluster.wait_metric("raftmq_dead_letter_messages", 3)
-
-    @classmethod
-    def start_prometheus(cls):
-        folder = Path(cls.cluster.directory)
-        cls.address = f"127.0.0.1:{port_run(1)}"
-        targets = [f"127.0.0.1:{port}" for port in cls.cluster.http_ports.values()]
-        (folder / "prometheus.yml").write_text(json.dumps({
-            "global": {"scrape_interval": "1s"},
-            "rule_files": [str(MONITORING / "alerts.yml")],
-            "scrape_configs": [{"job_name": "raftmq", "static_configs": [{"targets": targets}]}]}))
-        with (folder / "prometheus.log").open("w") as log:
-            server = subprocess.Popen(
-                ["prometheus", f"--config.file={folder}/prometheus.yml",
-                 f"--storage.tsdb.path={folder}/tsdb", f"--web.listen-address={cls.address}"],
-                stderr=log)
-        cls.addClassCleanup(server.wait)
-        cls.addClassCleanup(server.kill)
 
     @classmethod
     def load(cls, group):
@@ -69,10 +48,7 @@ class Prometheus(unittest.TestCase):
             return len(pull(leader, "T", 0, 0, count=20).body)
 
     def query(self, expression):
-        url = f"http://{self.address}/api/v1/query?query={urllib.parse.quote(expression)}"
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(url, timeout=30) as response:
-            values = [row["value"][1] for row in json.load(response)["data"]["result"]]
+        values = [row["value"][1] for row in self.series(expression)]
         return [float(value) for value in values if value != "NaN"]
 
     def promtool(self, *arguments, text=None):

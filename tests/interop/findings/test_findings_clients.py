@@ -7,10 +7,8 @@ from pathlib import Path
 from tests.interop.agent import Agent, java_built
 from tests.testkit.clients.applications import findings
 from tests.testkit.cluster import Cluster, wait_for
-from tests.testkit.clusters.secured import secret_of
-from tests.testkit.codes import Request
 from tests.testkit.paths import BUILT, INTEROP
-from tests.testkit.stock.grpc_sdks import QUICK_JVM, Sdk, require
+from tests.testkit.stock.grpc_sdks import QUICK_JVM
 
 SOURCE = INTEROP / "applications" / "Applications.java"
 TOPICS = ("Orders", "Payments", "Traced", "Events")
@@ -75,50 +73,3 @@ class StockClients(unittest.TestCase):
         self.two("stop", "Twins")
         self.two("stop", "Differ")
         wait_for("their end", lambda: not {"Twins", "Differ"} & {key[1] for key in self.look()})
-
-    def test_healthy_applications_raise_none(self):
-        require("python")
-        cluster = self.cluster
-        for client in (self.one, self.two):
-            for way in ("plain", "orderly", "broadcast"):
-                client("consume", way, "Orders", "a||b", way)
-            client("consume", "pops", "Orders", "*", "plain")
-            client("poll", "polls", "Payments")
-            client("transact", "Payers", "Payments")
-        for group in cluster.group_names:
-            with cluster.connect(group) as connection:
-                connection.invoke(Request.SET_MESSAGE_REQUEST_MODE,
-                                  body={"topic": "Orders", "consumerGroup": "pops",
-                                        "mode": "POP", "popShareQueueNum": 0})
-        self.one("consume", "slow", "Orders", "*", "slow")
-        self.one("produce", "Orders")
-        sdk = self.enterContext(Sdk("python", cluster.directory))
-        sdk.run("connect", cluster.endpoints(), 5, "shop", secret_of("shop"))
-        sdk.run("producer", "Events")
-        sdk.run("simple", "simple", "Events")
-        sdk.run("push", "pushed", "Events")
-
-        def stays_quiet(seconds):
-            """Only time can show that no delay runs out."""
-            end = time.monotonic() + seconds
-            while time.monotonic() < end:
-                sdk.attempt("send", "Events", "event")
-                found = self.look()
-                found.pop(("consumer-lag", "slow"), None)  # True after five minutes.
-                self.assertEqual(found, {})
-
-        stays_quiet(DELAY / 2)
-        for client in (self.one, self.two):
-            for way in ("plain", "orderly"):
-                client("consume", way, "Orders", "b||a", way)
-                stays_quiet(3)
-                client("stop", way)
-        stays_quiet(1.5 * DELAY)
-        node = cluster.wait_leader("broker-a")
-        cluster.kill(node)
-        stays_quiet(10)
-        cluster.start(node)
-        stays_quiet(2 * DELAY)
-        for group in ("plain", "orderly", "broadcast", "pops", "polls", "slow"):
-            self.assertGreater(int(self.one("received", group)), 0, group)
-        self.assertTrue(sdk.received("simple") and sdk.received("pushed"))

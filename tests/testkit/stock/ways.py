@@ -45,7 +45,9 @@ class Ways(Agent):
         send TOPIC TAG COUNT    numbered from 0; the tags "fifo" and "transaction" select that type,
                                 and "fifo" and "pinned" go to queue 0 of broker-a
         flow TOPIC TAG MS       one message at that interval, until `ebb TOPIC`
-        sent TOPIC, failures GROUP
+        sent TOPIC              counts messages, as does `failures GROUP`
+        recent GROUP KIND S     counts the listener's calls of the last S seconds that have
+                                finished, failed or failed-again
     """
 
     def __init__(self, cluster, name="ways"):
