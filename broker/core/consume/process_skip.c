@@ -6,6 +6,7 @@
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/reset_notice.h"
+#include "broker/core/stats/first_match.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/pops.h"
 #include "common/base/min_max.h"
@@ -41,8 +42,18 @@ static enum status plan_reset(struct broker *broker, struct request *request,
             request, STATUS_STALE,
             "the group broadcasts, or has no offset in that queue; nothing was skipped");
     }
+    int64_t next = first_match(broker, group, queue, i64_max(offset, queue->offset_first));
+    if (machine_index_status(broker->machine) != STATUS_OK) {
+        return machine_index_status(broker->machine);
+    }
+    if (offset <= skip->offset && skip->offset < next) {
+        return request_fail(request, STATUS_STALE,
+                            "the group's tags exclude that message, and its next one is @%" PRId64
+                            "; nothing was skipped",
+                            next);
+    }
     // A reset would also drop the group's deliveries.
-    if (i64_max(offset, queue->offset_first) != skip->offset ||
+    if (next != skip->offset ||
         machine_popped_count(broker->machine, group, topic, queue->id) > 0) {
         return request_fail(request, STATUS_STALE, "%s; nothing was skipped",
                             offset > skip->offset ? "the group is already past that message"

@@ -2,7 +2,7 @@
 
 import json
 
-from tests.testkit.clients.operations import call, pop
+from tests.testkit.clients.operations import call, heartbeat, pop
 from tests.testkit.clusters.web import commit_offset, send
 from tests.testkit.codes import Request, Response
 
@@ -39,3 +39,11 @@ def test_only_the_named_message_is_skipped(cluster):
         assert [call(broker, Request.ACK_MESSAGE, expect=None, **message.receipt).code ==
                 Response.SUCCESS for message in popped] == [True, False, True, True]
         assert [message.queue_offset for message in pop(broker, "pops", "T", maxMsgNums=9)] == [4, 5]
+
+        for _ in range(2):
+            send(broker, "T", TAGS="rare")
+        heartbeat(broker, "pulls", "T", "rare")
+        assert "its next one is @6" in skip("pulls", 3, expect=1)
+        assert "not reached" in skip("pulls", 7, expect=1)
+        skip("pulls", 6)
+        assert lag("pulls") == 1
