@@ -35,7 +35,8 @@ static void put_right(struct buf *page, unsigned actions, enum resource_rule res
                                           [ON_CLUSTER_RAW] = "cluster",
                                           [ON_TOPIC] = "topic",
                                           [ON_GROUP] = "consumer group",
-                                          [ON_TOPIC_GROUP] = "topic and consumer group"};
+                                          [ON_TOPIC_GROUP] = "topic and consumer group",
+                                          [ON_RESET] = "topic and consumer group"};
     const char *joint = "";
     if (resource == ON_STORED) {
         buf_put_text(page, "Any user; filtered by its rights");
@@ -51,7 +52,7 @@ static void put_right(struct buf *page, unsigned actions, enum resource_rule res
             joint = " or ";
         }
     }
-    assert_true(resource <= ON_TOPIC_GROUP && objects[resource] != NULL);
+    assert_true(resource < sizeof objects / sizeof objects[0] && objects[resource] != NULL);
     buf_printf(page, " on the %s", objects[resource]);
 }
 
