@@ -9,7 +9,8 @@ from tests.testkit.codes import Request, Response
 
 def test_only_the_named_message_is_skipped(cluster):
     def skip(group, offset, *more, **options):
-        return cluster.cli("offset", "skip", "-g", group, f"T/broker-a/0@{offset}", *more, **options)
+        message = f"T/broker-a/0@{offset}"
+        return cluster.cli("offset", "skip", "-g", group, message, *more, **options)
 
     def lag(group):
         return json.loads(cluster.cli("group", "describe", group, "-ojson"))["lag"]
@@ -38,7 +39,7 @@ def test_only_the_named_message_is_skipped(cluster):
         skip("pops", 1)
         assert [call(broker, Request.ACK_MESSAGE, expect=None, **message.receipt).code ==
                 Response.SUCCESS for message in popped] == [True, False, True, True]
-        assert [message.queue_offset for message in pop(broker, "pops", "T", maxMsgNums=9)] == [4, 5]
+        assert [each.queue_offset for each in pop(broker, "pops", "T", maxMsgNums=9)] == [4, 5]
 
         for _ in range(2):
             send(broker, "T", TAGS="rare")

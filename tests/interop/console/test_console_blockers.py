@@ -71,7 +71,8 @@ def test_a_group_that_is_away_is_shown_without_alarm(stage, visit):
     stage.cluster.cli("group", "create", "nightly")
     with stage.cluster.connect("broker-a") as broker:
         commit_offset(broker, "nightly", "Orders", 0)
-    wait_for("its state", lambda: re.search("nightly +unattended", stage.cluster.cli("group", "list")))
+    wait_for("its state",
+             lambda: re.search("nightly +unattended", stage.cluster.cli("group", "list")))
     page = visit("admin", "groups/nightly")
     assert "Unattended" in page.locator(".verdict:not(.warn)").inner_text()
     assert re.search(r"In flight\s+0.*Delivered\s+0/s\s+Finished\s+0/s\s+Failed\s+0/s",
@@ -87,7 +88,7 @@ def test_the_checkers_last_response_is_shown_in_chinese(stage, visit):
     with stage.cluster.connect("broker-a") as broker:
         call(broker, Request.HEART_BEAT, {"clientID": "c", "producerDataSet": [{"groupName": "P"}]})
         half = send_half(broker, "Orders", "K")
-        wait_for("the check", lambda: "asked" in cli("txn", "list"))
+        wait_for("the check", lambda: "asked," in cli("txn", "list"))
         broker.oneway(Request.END_TRANSACTION, broker.sign({
             **{key: str(value) for key, value in half.items()},
             "commitOrRollback": "0", "fromTransactionCheck": "true"}))

@@ -142,7 +142,8 @@ class Table:
         parts = [row for row in self.shown["group list"] if row["group"] == str(cell)]
         yield "group list", {"state": parts[0]["state"], **{
             name: sum(part.get(name, math.nan) for part in parts) for name in FIGURES}}
-        yield "group/list", next(row for row in self.shown["group/list"] if row["group"] == str(cell))
+        yield "group/list", next(row for row in self.shown["group/list"]
+                                 if row["group"] == str(cell))
         yield "group describe", self.json("group", "describe", str(cell))
         yield "group/describe", self.api("group/describe", group=cell)
 
@@ -216,7 +217,8 @@ class Table:
                             (f"{surface}: in flight", row.get("inFlight"), in_flight)]
             if cell.fails:
                 # A retry that was sent back again counts twice until its consumer commits.
-                twice = sends_back * int(self.ways("recent", cell, "failed-again", 2 * COMMIT_PERIOD))
+                twice = sends_back * int(
+                    self.ways("recent", cell, "failed-again", 2 * COMMIT_PERIOD))
                 figures.append((f"{surface}: retries", row["retriesWaiting"],
                                 pytest.approx(unfinished + twice / 2, abs=twice / 2)))
         return [figure for figure in figures if figure[1] != figure[2]]

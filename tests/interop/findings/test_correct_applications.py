@@ -108,7 +108,8 @@ def test_none_is_blamed_through_redeploys_bursts_and_a_rolling_restart():
             time.sleep(3)
         day.result()
 
-        fired = query(f'max_over_time(ALERTS{{alertstate="firing",alertname!~"{HOST_ALERTS}"}}[1h])')
+        fired = query(
+            f'max_over_time(ALERTS{{alertstate="firing",alertname!~"{HOST_ALERTS}"}}[1h])')
         assert (blamed, fired) == (set(), [])
         assert query('rocketmq_consumer_lag_messages{consumer_group="billing"}')
         for group, (_, topic, _, behaviour) in APPLICATIONS.items():

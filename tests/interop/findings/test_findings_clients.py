@@ -61,14 +61,15 @@ class StockClients(unittest.TestCase):
         def all_found():
             found.update(now := self.look())
             self.assertLessEqual(set(now), wanted, now)
-            return set(now) == wanted
+            # Each leader reports its queues in its own time.
+            return set(now) == wanted and (
+                "Orders/broker-a/0@1" in now["queue-stuck", "Hangs"]["evidence"]["queues"])
 
         try:
             wait_for("the findings", all_found, 3 * DELAY)
         finally:
             print("", *(row["detail"] for row in found.values()), sep="\n")
         self.assertEqual(len(found["client-id-shared", "Twins"]["evidence"]["clients"]), 2)
-        self.assertIn("Orders/broker-a/0@1", found["queue-stuck", "Hangs"]["evidence"]["queues"])
 
         self.two("stop", "Twins")
         self.two("stop", "Differ")
