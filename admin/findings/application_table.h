@@ -53,7 +53,8 @@
       "[That is normal if a message takes so long, or the application commits rarely. "            \
       "{tentative}]Check that the application commits or acknowledges, and look for a listener "   \
       "that hangs or keeps failing, with a thread dump and the consumer's log. The number after"   \
-      " @ is the message's offset.")                                                               \
+      " @ is the message's offset. To give the message up, run `raftmq offset skip -g {group} "    \
+      "TOPIC/BROKER/QUEUE@OFFSET`.")                                                               \
     X(QUEUE_HOT, "queue-hot", NOTE, "application",                                                 \
       "group {group} is {messages} messages behind, and {queue} has most of the topic's "          \
       "messages in its broker group[; clients: {clients}]",                                        \

@@ -2,6 +2,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/observe/progress_watch.h"
+#include "broker/core/stats/first_match.h"
 #include "broker/core/stats/queue_owners.h"
 #include "common/base/min_max.h"
 #include "common/remoting/names.h"
@@ -124,6 +125,23 @@ static enum observation_kind kind_of(const struct view *view, enum standstill st
                                                       : OBSERVED_QUEUE_WAITING;
 }
 
+/* Returns the offset of the message that a consumer holds, or -1 if it is not known. */
+static int64_t held_offset(const struct view *view, int32_t id)
+{
+    enum { SEARCH_STEPS = 64 };
+    struct broker *broker = view->survey->broker;
+    const struct queue *queue = &view->topic->queues[id];
+    const struct queue_front *front = &view->pair->queues[id].front;
+    int64_t offset = i64_max(front->offset, queue->offset_first);
+    if (front->state == FRONT_QUEUED &&
+        machine_lock_find(broker->machine, view->group, name_slice(&view->pair->topic), id,
+                          &(struct machine_lock){0}) &&
+        survey_spend(view->survey, SEARCH_STEPS)) {
+        return first_match(broker, view->group, queue, offset);
+    }
+    return front->state == FRONT_PAGED ? -1 : offset;
+}
+
 static void survey_still(const struct view *view, enum standstill standstill)
 {
     struct json_writer *json = &view->survey->report.json;
@@ -149,10 +167,7 @@ static void survey_still(const struct view *view, enum standstill standstill)
     json_begin(json, '[');
     for (size_t i = 0; i < count; i++) {
         const struct channel *owner = owner_of(view, shown[i]);
-        const struct queue_front *front = &view->pair->queues[shown[i]].front;
-        bool named = standstill == STANDSTILL_HELD && front->state != FRONT_PAGED;
-        put_queue(view, shown[i],
-                  named ? i64_max(front->offset, view->topic->queues[shown[i]].offset_first) : -1);
+        put_queue(view, shown[i], standstill == STANDSTILL_HELD ? held_offset(view, shown[i]) : -1);
         if (owner != NULL) {
             owners[owner_count++] = owner->host;
         }

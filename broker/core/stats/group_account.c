@@ -106,7 +106,7 @@ struct queue_account queue_account_of(const struct group_account *group, const s
     struct queue_account account = {
         .work = work,
         .lag = work.unread + work.popped,
-        .in_flight = work.popped,
+        .in_flight = group->way == WAY_ABSENT ? 0 : work.popped,
         .oldest = work.next,
         .wanted = work.next,
     };
@@ -114,7 +114,7 @@ struct queue_account queue_account_of(const struct group_account *group, const s
         return account;
     }
     account.pulled = traffic_pull_offset(&broker->traffic, group->group, queue);
-    if (account.pulled > work.next &&
+    if (account.pulled > work.next && group->way != WAY_ABSENT &&
         channels_find(&broker->channels, queue_owner(&broker->traffic, group->group, queue)) !=
             NULL) {
         account.in_flight += (uint64_t)(account.pulled - work.next);

@@ -30,7 +30,7 @@ struct queue_account {
     struct queue_work work;
     int64_t pulled;     /* Where the group's last pull here ended; 0 if that is not known. */
     uint64_t lag;       /* Messages that are neither committed nor acknowledged. */
-    uint64_t in_flight; /* Those of them that are popped, or pulled by a connected consumer. */
+    uint64_t in_flight; /* Those of them that are popped or pulled, while the group has members. */
     int64_t oldest;     /* The offset of the oldest of them, or the queue's end. */
     int64_t wanted;     /* The same, without those that a pull consumer has passed over. */
 };

@@ -177,6 +177,15 @@ def commits_rarely(stage, name):
 
 
 @mistake("queue-stuck")
+def tagged_poison(stage, name):
+    for tag in "aab":
+        sender(stage, name, 1, TAGS=tag)
+    apps = [Consumer(stage, name, name, tags="b", speed=0, orderly=True)]
+    assert (yield apps)["evidence"]["queues"] == [f"{name}/broker-a/0@2"]
+    redeploy(apps[0], speed=32)
+
+
+@mistake("queue-stuck")
 def fifo_poison(stage, name):
     sender(stage, name, 3)
     popped = []
