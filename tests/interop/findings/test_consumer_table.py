@@ -168,6 +168,11 @@ class Table:
         rates = self.rates(cell)
         found = {"doctor": [row for row in self.shown["doctor"]
                             if row["evidence"].get("group") == str(cell)]}
+        warned = {row["code"] for row in found["doctor"] if row["severity"] == "warning"}
+        # Its deliveries do fail, until a member that renews them holds the oldest message.
+        if cell.loses_deliveries and "retry-storm" in warned:
+            state, wanted = (state, wanted) if "queue-stuck" in warned else ("failing", {})
+            wanted["retry-storm"] = "warning"
         for surface, row in self.rows(cell):
             if surface != "group list":
                 found[surface] = row["findings"]
