@@ -293,6 +293,11 @@ static enum status discard_front(struct machine *machine, const struct operation
         return STATUS_STALE;
     }
     if (item_size == DISCARD_ITEM_SIZE && machine_has(machine, CAPABILITY_SPARING)) {
+        // Retention planned it just before the level rose, so it would record no loss. Of the
+        // other DISCARDs, a purge has no index, and a mirror's finds the gate closed.
+        if (discard->topic_changed_index != 0 && machine_gate(machine) == STATUS_OK) {
+            return STATUS_STALE;
+        }
         topic_history_change(machine, topic)->last_eviction = (struct eviction){NO_LOSS, 0, 0};
     }
     uint64_t mean_size = topic_mean_size(topic);

@@ -76,15 +76,15 @@ static bool shrink_topic(const struct state_kind *kind)
 static void discard(bool by_age)
 {
     const struct topic *topic = machine_topic_find(driver.machine, slice_text(ORDERS));
-    uint8_t item[DISCARD_ITEM_SIZE];
+    uint8_t item[EVICT_ITEM_SIZE] = {0};
     le32_put(item, SAMPLE_QUEUE);
     le64_put(item + 4, (uint64_t)topic->queues[SAMPLE_QUEUE].offset_next);
-    const struct operation_history history = {.id = topic->id,
-                                              .topic_changed_index =
-                                                  by_age ? topic->changed_index : 0,
-                                              .horizon = driver.position_next,
-                                              .data = slice_of(item, sizeof item)};
-    entry_put_history(&driver.entry, OPERATION_DISCARD, &history);
+    const struct operation_history history = {
+        .id = topic->id,
+        .topic_changed_index = by_age ? topic->changed_index : 0,
+        .horizon = driver.position_next,
+        .data = slice_of(item, by_age ? sizeof item : DISCARD_ITEM_SIZE)};
+    entry_put_history(&driver.entry, by_age ? OPERATION_EVICT : OPERATION_DISCARD, &history);
     (void)sample_apply(&driver);
 }
 
