@@ -145,8 +145,7 @@ static void start(struct conn *conn)
     uv_timer_stop(&conn->timer);
     conn_arm_timer(conn);
     if (!conn->accepted && conn->tls != NULL) {
-        conn->session = tls_session_new(conn->tls, conn->active_ms);
-        tls_session_expect(conn->session, conn->peer);
+        conn->session = tls_session_to(conn->tls, conn->active_ms, conn->peer);
     }
     conn_update_reading(conn);
     if (conn_out_size(conn) > 0) {

@@ -6,6 +6,7 @@
 #include "common/net/tls_expiry.h"
 #include "common/net/tls_rejection.h"
 
+#include <ctype.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
@@ -122,7 +123,18 @@ static bool use_certificate(const struct tls_options *options, SSL_CTX *context,
         if (SSL_CTX_use_certificate_chain_file(context, options->certificate_file) != 1) {
             return complain(why, "certificate", options->certificate_file);
         }
-        if (SSL_CTX_use_PrivateKey_file(context, options->key_file, SSL_FILETYPE_PEM) != 1) {
+        bool encrypted = false;
+        SSL_CTX_set_default_passwd_cb_userdata(context, &encrypted);
+        int used = SSL_CTX_use_PrivateKey_file(context, options->key_file, SSL_FILETYPE_PEM);
+        SSL_CTX_set_default_passwd_cb_userdata(context, NULL);
+        if (used != 1 && encrypted) {
+            snprintf(why, TLS_WHY_SIZE,
+                     TLS_WHY_KEY
+                     " %s: it is encrypted; decrypt it with `openssl pkey -in OLD -out NEW`",
+                     options->key_file);
+            return false;
+        }
+        if (used != 1) {
             return complain(why, TLS_WHY_KEY, options->key_file);
         }
         // Only keys of one kind were compared yet.
@@ -180,13 +192,15 @@ static bool use_trust(const struct tls_options *options, SSL_CTX *context, char 
     return true;
 }
 
-/* Nobody is there to type a password. */
+/* Nobody is there to type a password. Sets the bool at `context`, if any. */
 static int no_password(char *to, int size, int writing, void *context)
 {
     (void)to;
     (void)size;
     (void)writing;
-    (void)context;
+    if (context != NULL) {
+        *(bool *)context = true;
+    }
     return -1;
 }
 
@@ -378,7 +392,50 @@ void tls_session_move(struct tls_session *session, const struct tls *to)
     SSL_set_bio(session->ssl, bio, bio);
 }
 
-struct tls_session *tls_session_new(struct tls *tls, uint64_t now_ms)
+static void expect_server(struct tls_session *session, struct host host)
+{
+    if (!session->options->verify_host) {
+        return;
+    }
+    X509_VERIFY_PARAM *expected = SSL_get0_param(session->ssl);
+    uint8_t address[4];
+    be32_put(address, host.address);
+    if (host.name == NULL) {
+        ASSERT(X509_VERIFY_PARAM_set1_ip(expected, address, sizeof address) == 1);
+    } else if (X509_VERIFY_PARAM_set1_ip_asc(expected, host.name) != 1) {
+        ASSERT(X509_VERIFY_PARAM_set1_host(expected, host.name, 0) == 1);
+    }
+}
+
+/* SNI takes only a DNS name, without a final dot (RFC 6066). A Java server ends the handshake over
+ * anything else, such as the underscore in a container's name. */
+static void name_server(SSL *ssl, const char *host)
+{
+    enum { LABEL_MAX = 63 };
+    char name[HOST_TEXT_SIZE];
+    snprintf(name, sizeof name, "%s", host);
+    for (char *label = name;;) {
+        size_t size = 0;
+        while (isalnum((unsigned char)label[size]) || label[size] == '-') {
+            size++;
+        }
+        if (size == 0 || size > LABEL_MAX || label[0] == '-' || label[size - 1] == '-') {
+            return;
+        }
+        if (label[size] == '\0' || strcmp(label + size, ".") == 0) {
+            label[size] = '\0';
+            ASSERT(SSL_set_tlsext_host_name(ssl, name) == 1);
+            return;
+        }
+        if (label[size] != '.') {
+            return;
+        }
+        label += size + 1;
+    }
+}
+
+static struct tls_session *session_begin(struct tls *tls, uint64_t now_ms,
+                                         const struct host *server)
 {
     renew_or_keep(tls, now_ms);
     if (tls->http2) {
@@ -392,25 +449,24 @@ struct tls_session *tls_session_new(struct tls *tls, uint64_t now_ms)
     } else {
         static const unsigned char http2[] = {2, 'h', '2'};
         ASSERT(!tls->http2 || SSL_set_alpn_protos(session->ssl, http2, sizeof http2) == 0);
+        if (server != NULL) {
+            expect_server(session, *server);
+            name_server(session->ssl, server->name == NULL ? "" : server->name);
+        }
         SSL_set_connect_state(session->ssl);
         (void)SSL_do_handshake(session->ssl); // Begins it; it cannot fail before an answer.
     }
     return session;
 }
 
-void tls_session_expect(struct tls_session *session, struct host host)
+struct tls_session *tls_session_new(struct tls *tls, uint64_t now_ms)
 {
-    if (!session->options->verify_host) {
-        return;
-    }
-    X509_VERIFY_PARAM *expected = SSL_get0_param(session->ssl);
-    uint8_t address[4];
-    be32_put(address, host.address);
-    if (host.name == NULL) {
-        ASSERT(X509_VERIFY_PARAM_set1_ip(expected, address, sizeof address) == 1);
-    } else if (X509_VERIFY_PARAM_set1_ip_asc(expected, host.name) != 1) {
-        ASSERT(X509_VERIFY_PARAM_set1_host(expected, host.name, 0) == 1);
-    }
+    return session_begin(tls, now_ms, NULL);
+}
+
+struct tls_session *tls_session_to(struct tls *tls, uint64_t now_ms, struct host server)
+{
+    return session_begin(tls, now_ms, &server);
 }
 
 bool tls_session_has_cluster_key(const struct tls_session *session)

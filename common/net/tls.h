@@ -66,8 +66,8 @@ bool tls_may_begin(struct tls *tls, uint64_t now_ms);
 
 /* One connection's, begun at this time of the loop. A client's has something to send at once. */
 struct tls_session *tls_session_new(struct tls *tls, uint64_t now_ms);
-/* Name the server of a client's session, before anything is received. */
-void tls_session_expect(struct tls_session *session, struct host host);
+/* The same for a client that has dialed `server`, which serves for SNI and `verify_host`. */
+struct tls_session *tls_session_to(struct tls *tls, uint64_t now_ms, struct host server);
 /* Whether the peer has proved that it holds the cluster key. */
 bool tls_session_has_cluster_key(const struct tls_session *session);
 /* Let a session whose handshake is done outlive its `struct tls`: it borrows from `to` instead,

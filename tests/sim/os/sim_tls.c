@@ -75,10 +75,10 @@ struct tls_session *tls_session_new(struct tls *tls, uint64_t now_ms)
     return session;
 }
 
-void tls_session_expect(struct tls_session *session, struct host host)
+struct tls_session *tls_session_to(struct tls *tls, uint64_t now_ms, struct host server)
 {
-    (void)session;
-    (void)host;
+    (void)server;
+    return tls_session_new(tls, now_ms);
 }
 
 bool tls_session_has_cluster_key(const struct tls_session *session)

@@ -339,6 +339,33 @@ static void so_many_begin_in_a_turn_of_the_loop(void **state)
     tls_free(tls);
 }
 
+static void only_a_dns_name_is_sent_as_the_server_name(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *host;
+        const char *part;
+        bool sent;
+    } cases[] = {
+        {"mq-1.example", "\x0cmq-1.example", true}, // After its length.
+        {"mq-1.example.", "\x0cmq-1.example", true}, {"rocketmq_broker", "rocketmq", false},
+        {"rocketmq-.example", "rocketmq", false},    {"rocketmq..example", "rocketmq", false},
+        {"2001:db8::1", "2001:db8", false},
+    };
+    char why[TLS_WHY_SIZE];
+    struct tls *tls;
+    assert_int_equal(tls_new(&(struct tls_options){.server = false}, &tls, why), STATUS_OK);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct tls_session *session = tls_session_to(tls, 0, (struct host){.name = cases[i].host});
+        const struct buf *hello = tls_session_out(session);
+        const char *part = cases[i].part;
+        assert_int_equal(memmem(hello->data, hello->size, part, strlen(part)) != NULL,
+                         cases[i].sent);
+        tls_session_free(session);
+    }
+    tls_free(tls);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -350,6 +377,7 @@ int main(void)
         cmocka_unit_test(a_file_that_cannot_be_used_is_named),
         cmocka_unit_test(certificates_are_renewed_without_a_restart),
         cmocka_unit_test(a_renewal_that_failed_is_tried_again),
+        cmocka_unit_test(only_a_dns_name_is_sent_as_the_server_name),
         cmocka_unit_test(so_many_begin_in_a_turn_of_the_loop),
     };
     return cmocka_run_group_tests_name("tls", tests, NULL, NULL);
