@@ -3,10 +3,10 @@
 #include "broker/core/config/memory_budget.h"
 #include "broker/host/node.h"
 #include "common/base/config.h"
+#include "common/net/process_limits.h"
 
 #include <malloc.h>
 #include <stdlib.h>
-#include <uv.h>
 
 #ifdef __GLIBC__
 
@@ -16,7 +16,7 @@
  * (docs/reference/sizing.md#memory). */
 static void limit_arenas(size_t groups)
 {
-    size_t cores = uv_available_parallelism();
+    size_t cores = process_core_count();
     if (getenv("MALLOC_ARENA_MAX") == NULL) {
         mallopt(M_ARENA_MAX, (int)(groups < cores ? groups : cores) + 1);
     }

@@ -3,6 +3,7 @@
 #include "broker/host/links/group_tls.h"
 #include "broker/host/links/node_calls.h"
 #include "common/base/random.h"
+#include "common/net/process_limits.h"
 #include "raft-glue/net/shared_links.h"
 
 #include <stdlib.h>
@@ -51,7 +52,7 @@ enum status machinery_start(const struct settings *settings, const struct log *l
     machinery->store_path = settings->store_path.text;
     list_init(&machinery->disks);
     enum status status = group_tls_open(&machinery->tls, settings, log);
-    machinery->pool = loop_pool_new(uv_available_parallelism());
+    machinery->pool = loop_pool_new(process_core_count());
     ASSERT(uv_sem_init(&machinery->ended, 0) == 0);
     ASSERT(uv_loop_init(&machinery->loop) == 0);
     ASSERT(uv_async_init(&machinery->loop, &machinery->stop, on_stop) == 0);

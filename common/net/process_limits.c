@@ -14,6 +14,13 @@ uint64_t process_memory_size(void)
     return allowed != 0 && allowed < all ? allowed : all;
 }
 
+unsigned process_core_count(void)
+{
+    unsigned all = uv_available_parallelism();
+    uint64_t limit = cgroup_core_limit("/proc/self/cgroup", "/sys/fs/cgroup");
+    return limit < all ? (unsigned)limit : all;
+}
+
 uint64_t process_raise_file_limit(void)
 {
     struct rlimit limit;

@@ -6,6 +6,8 @@
 
 /* The bytes of memory of the host or the cgroup; 0 if unknown. */
 uint64_t process_memory_size(void);
+/* The cores that the process's affinity and its cgroup's CPU quota allow; at least 1. */
+unsigned process_core_count(void);
 /* Raises the soft limit of open files to the hard one. Returns the limit in effect; 0 if unknown.
  */
 uint64_t process_raise_file_limit(void);

@@ -3,6 +3,7 @@
 #include "tests/sim/os/sim_thread.h"
 
 #include "common/base/buf.h"
+#include "common/net/process_limits.h"
 
 #include <stdlib.h>
 #include <uv.h>
@@ -143,7 +144,7 @@ int uv_cond_timedwait(uv_cond_t *condition, uv_mutex_t *mutex, uint64_t timeout_
     return woken ? 0 : UV_ETIMEDOUT;
 }
 
-unsigned uv_available_parallelism(void)
+unsigned process_core_count(void)
 {
     return 1 + (unsigned)sim_draw(SIM_SCHEDULE, 4);
 }

@@ -80,6 +80,40 @@ static void the_lowest_limit_of_a_cgroup_and_its_ancestors_counts(void **state)
     temp_directory_remove(&root);
 }
 
+static void the_lowest_cpu_quota_counts_in_both_versions(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *file;
+        const char *text;
+        uint64_t cores;
+    } steps[] = {
+        {"self", "0::/unit\n", UINT64_MAX},
+        {"unit/cpu.max", "max 100000\n", UINT64_MAX},
+        {"unit/cpu.max", "100000\n", UINT64_MAX},
+        {"unit/cpu.max", "400000 100000\n", 4},
+        {"cpu.max", "125000 50000\n", 3},
+        {"unit/cpu.max", "1000 100000\n", 1},
+        {"self", "junk\n3:cpuset:/other\n2:cpuacct,cpu:/unit\n", UINT64_MAX},
+        {"cpu/unit/cpu.cfs_period_us", "100000\n", UINT64_MAX},
+        {"cpu/unit/cpu.cfs_quota_us", "-1\n", UINT64_MAX},
+        {"cpu/unit/cpu.cfs_quota_us", "150000\n", 2},
+        {"self", "3:cpuset:/unit\n2:cpu,cpuacct:/docker/unseen\n", UINT64_MAX},
+        {"cpu/cpu.cfs_quota_us", "500000\n", UINT64_MAX},
+        {"cpu/cpu.cfs_period_us", "100000\n", 5},
+    };
+    struct temp_directory root;
+    temp_directory_make(&root);
+    assert_int_equal(mkdir(below(&root, "unit"), 0700), 0);
+    assert_int_equal(mkdir(below(&root, "cpu"), 0700), 0);
+    assert_int_equal(mkdir(below(&root, "cpu/unit"), 0700), 0);
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        write_text(below(&root, steps[i].file), steps[i].text);
+        assert_int_equal(cgroup_core_limit(below(&root, "self"), root.path), steps[i].cores);
+    }
+    temp_directory_remove(&root);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -87,6 +121,7 @@ int main(void)
         cmocka_unit_test(a_budget_is_divided_and_explicit_sizes_win),
         cmocka_unit_test(a_large_share_grows_the_caches_and_leaves_room_for_the_allocator),
         cmocka_unit_test(the_lowest_limit_of_a_cgroup_and_its_ancestors_counts),
+        cmocka_unit_test(the_lowest_cpu_quota_counts_in_both_versions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
