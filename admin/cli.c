@@ -1,6 +1,7 @@
 #include "admin/cli.h"
 
 #include "admin/cli_internal.h"
+#include "admin/cluster/nodes/node_names.h"
 #include "admin/format/output.h"
 #include "admin/format/output_version.h"
 #include "admin/format/time_text.h"
@@ -332,7 +333,29 @@ struct invocation {
     bool dry_run;
     bool helped; /* --help was given, and is answered. */
     char **arguments;
+    const char *hosts[CLI_FLAGS_MAX]; /* For each of the command's flags, a node to look up. */
 };
+
+static bool names_host(const struct cli_flag *flag, const char *value)
+{
+    int64_t id;
+    return flag->type == CLI_NUMBER && strcmp(flag->argument, NODE_ARGUMENT) == 0 &&
+           !decimal_parse(slice_text(value), &id);
+}
+
+/* Only the cluster knows a host's id, so these flags are stored after connecting. */
+static enum cli_exit store_hosts(struct cli *cli, struct invocation *call)
+{
+    enum cli_exit code = CLI_OK;
+    for (size_t i = 0; code == CLI_OK && i < CLI_FLAGS_MAX; i++) {
+        if (call->hosts[i] != NULL) {
+            int64_t id = 0;
+            code = node_id_of(cli, call->hosts[i], &id);
+            memcpy(call->options.bytes + call->command->flags[i].offset, &id, sizeof id);
+        }
+    }
+    return code;
+}
 
 /* argv[0] is skipped, and argv[argc] is NULL. */
 static enum cli_exit parse(struct cli *cli, struct invocation *call, int argc, char **argv)
@@ -363,8 +386,10 @@ static enum cli_exit parse(struct cli *cli, struct invocation *call, int argc, c
         if (i == set.count) {
             return help_unknown_option(cli, command, argv[optind - 1]);
         }
+        call->hosts[i] = names_host(set.flags[i], optarg) ? optarg : NULL;
         if (!is_once(cli, &set, i, optarg) ||
-            !cli_flag_store(cli, set.flags[i], optarg, set.targets[i])) {
+            (call->hosts[i] == NULL &&
+             !cli_flag_store(cli, set.flags[i], optarg, set.targets[i]))) {
             return CLI_USAGE;
         }
     }
@@ -439,13 +464,17 @@ enum cli_exit cli_reconnect(struct cli *cli, const char *nameservers)
     return code;
 }
 
-static enum cli_exit execute(struct cli *cli, const struct invocation *call)
+static enum cli_exit execute(struct cli *cli, struct invocation *call)
 {
+    enum cli_exit code = store_hosts(cli, call);
+    if (code != CLI_OK) {
+        return code;
+    }
     json_t *outer = cli->missing;
     cli->missing = json_object();
     cli->dry_run |= call->dry_run;
-    enum cli_exit code = (call->dry_run ? call->command->preview
-                                        : call->command->run)(cli, &call->options, call->arguments);
+    code = (call->dry_run ? call->command->preview : call->command->run)(cli, &call->options,
+                                                                         call->arguments);
     code = cli_conclude(cli, code);
     json_decref(cli->missing);
     cli->missing = outer;

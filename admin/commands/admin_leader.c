@@ -1,5 +1,6 @@
 /* raftmq leader: who leads, and who shall. */
 #include "admin/cluster/nodes/leader_pin.h"
+#include "admin/cluster/nodes/node_names.h"
 #include "admin/cluster/nodes/operations.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/findings/of_record.h"
@@ -15,7 +16,8 @@ struct transfer_options {
 };
 
 static const struct cli_flag transfer_flags[] = {
-    {'m', "member", CLI_NUMBER, "ID", "the new leader (default: the most up-to-date member)",
+    {'m', "member", CLI_NUMBER, NODE_ARGUMENT,
+     "the new leader (default: the most up-to-date member)",
      offsetof(struct transfer_options, target), 0, INT64_MAX},
     {6, "temporary", CLI_SWITCH, NULL, "do not pin it: leadership soon returns",
      offsetof(struct transfer_options, temporary), 0, 0},

@@ -1,6 +1,7 @@
 #include "admin/commands/admin_recover.h"
 
 #include "admin/cluster/member_change.h"
+#include "admin/cluster/nodes/node_names.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/cluster/requests/record.h"
 #include "admin/format/fork_notice.h"
@@ -395,7 +396,7 @@ enum cli_exit run_accept_loss(struct cli *cli, const void *opaque, char **argume
 }
 
 const struct cli_flag recover_flags[] = {
-    {'m', "node", CLI_NUMBER, "ID", "the node to keep (default: the most up-to-date one)",
+    {'m', "node", CLI_NUMBER, NODE_ARGUMENT, "the node to keep (default: the most up-to-date one)",
      offsetof(struct recover_options, node), 0, INT64_MAX},
     {'y', "yes-lose-data", CLI_SWITCH, NULL, "carry out the recovery (default: only show the plan)",
      offsetof(struct recover_options, yes), 0, 0},

@@ -7,9 +7,11 @@
 #include "admin/format/output.h"
 #include "common/base/decimal.h"
 #include "common/base/scoped.h"
+#include "common/base/settings/config_syntax.h"
 #include "common/net/resolver.h"
 
 #include <netdb.h>
+#include <stdlib.h>
 #include <strings.h>
 
 /* How well a node matches the given name, from worst to best. Only the nodes with the best match
@@ -162,4 +164,27 @@ enum cli_exit node_id_of(struct cli *cli, const char *name, int64_t *id)
     return search.best == MATCH_ADDRESS
                ? cli_fail(cli, CLI_OK, "%s is node %lld", name, (long long)*id)
                : CLI_OK;
+}
+
+const char *node_ids_of(struct cli *cli, const char *names, struct buf *ids)
+{
+    if (names == NULL) {
+        return NULL;
+    }
+    struct slice rest = slice_text(names);
+    bool replaced = false;
+    for (struct slice item; config_next_item(&rest, ',', &item);) {
+        char *name = mem_copy_text(item);
+        int64_t id = 0;
+        buf_put_text(ids, ids->size == 0 ? "" : ",");
+        if (!decimal_parse(item, &id) && node_id_of(cli, name, &id) == CLI_OK) {
+            buf_printf(ids, "%lld", (long long)id);
+            replaced = true;
+        } else {
+            buf_put_text(ids, name);
+        }
+        free(name);
+    }
+    buf_put(ids, "", 1);
+    return replaced ? (const char *)ids->data : names;
 }

@@ -1,8 +1,10 @@
 /* raftmq broker-group: lists, adds, retires and recovers broker groups, and moves their
  * replicas. */
+#include "admin/cluster/nodes/node_names.h"
 #include "admin/cluster/nodes/operations.h"
 #include "admin/commands/admin_recover.h"
 #include "admin/format/output.h"
+#include "common/base/scoped.h"
 
 static const struct column columns[] = {
     {"GROUP", "group"},     {"STATE", "state"}, {"NODES", "nodes"},        {"RACKS", "racks"},
@@ -114,9 +116,14 @@ static enum cli_exit check_not_foreign(struct cli *cli, const char *via, const c
 
 static enum cli_exit run_add(struct cli *cli, const void *opaque, char **arguments)
 {
-    const struct change_options *options = opaque;
-    enum cli_exit code = check_not_foreign(cli, options->via, arguments[0]);
-    return code == CLI_OK ? change_group(cli, "add-group", options, arguments[0]) : code;
+    struct change_options options = *(const struct change_options *)opaque;
+    enum cli_exit code = check_not_foreign(cli, options.via, arguments[0]);
+    if (code != CLI_OK) {
+        return code;
+    }
+    SCOPED(buf_close) struct buf ids = {0};
+    options.nodes = node_ids_of(cli, options.nodes, &ids);
+    return change_group(cli, "add-group", &options, arguments[0]);
 }
 
 static enum cli_exit run_retire(struct cli *cli, const void *options, char **arguments)
@@ -138,7 +145,7 @@ static const struct cli_flag list_flags[] = {CHANGE_FLAG_VIA, {0}};
 static const struct cli_flag add_flags[] = {
     CHANGE_FLAG('r', "replicas", CLI_NUMBER, "COUNT",
                 "number of replicas (default: as many as --nodes, or 3)", replicas, 1, MEMBERS_MAX),
-    CHANGE_FLAG('N', "nodes", CLI_TEXT, "ID,ID,...",
+    CHANGE_FLAG('N', "nodes", CLI_TEXT, NODE_ARGUMENT "[,...]",
                 "its nodes (default: the least loaded, on different racks)", nodes, 0, 0),
     CHANGE_FLAGS,
     {0},
@@ -152,9 +159,9 @@ static const struct cli_flag retire_flags[] = {
 };
 
 static const struct cli_flag move_flags[] = {
-    CHANGE_FLAG('F', "from", CLI_NUMBER, "ID", "the node that gives up its replica", from, 1,
-                NODE_ID_MAX),
-    CHANGE_FLAG('T', "to", CLI_NUMBER, "ID", "the node that gets one", to, 1, NODE_ID_MAX),
+    CHANGE_FLAG('F', "from", CLI_NUMBER, NODE_ARGUMENT, "the node that gives up its replica", from,
+                1, NODE_ID_MAX),
+    CHANGE_FLAG('T', "to", CLI_NUMBER, NODE_ARGUMENT, "the node that gets one", to, 1, NODE_ID_MAX),
     CHANGE_FLAGS,
     {0},
 };

@@ -1,5 +1,6 @@
 /* raftmq cluster restart: a rolling restart. It drains each node in turn, runs the operator's
  * restart command, and waits until the cluster is healthy. */
+#include "admin/cluster/nodes/node_names.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/findings/of_record.h"
 #include "admin/format/output.h"
@@ -212,7 +213,6 @@ static enum cli_exit choose(struct restart *restart, json_t *chosen)
     }
     json_auto_t *groups = groups_status(cli, &brokers, NULL);
     json_auto_t *nodes = nodes_of_groups(groups);
-    struct slice rest = slice_text(restart->options->nodes);
     code = groups_check_access(cli, groups, CLI_FAILED);
     if (code != CLI_OK) {
         return code;
@@ -220,6 +220,8 @@ static enum cli_exit choose(struct restart *restart, json_t *chosen)
     if (restart->options->nodes == NULL) {
         json_array_extend(chosen, nodes);
     }
+    SCOPED(buf_close) struct buf ids = {0};
+    struct slice rest = slice_text(node_ids_of(cli, restart->options->nodes, &ids));
     for (struct slice item; config_next_item(&rest, ',', &item);) {
         int64_t id = 0;
         size_t at = decimal_parse(item, &id) ? 0 : json_array_size(nodes);
@@ -293,7 +295,7 @@ static const struct restart_options defaults = {.within_s = 600, .refresh_s = 30
 static const struct cli_flag flags[] = {
     {'c', "command", CLI_TEXT, "COMMAND", "shell command that restarts $NODE on $NODE_HOST",
      offsetof(struct restart_options, command), 0, 0},
-    {'N', "nodes", CLI_TEXT, "ID[,...]", "only these nodes, in this order",
+    {'N', "nodes", CLI_TEXT, NODE_ARGUMENT "[,...]", "only these nodes, in this order",
      offsetof(struct restart_options, nodes), 0, 0},
     {6, "new-credentials", CLI_TEXT, "FILE", "credentials for nodes whose restart changes them",
      offsetof(struct restart_options, new_credentials), 0, 0},
