@@ -57,6 +57,7 @@ security:
 tls:
   # A Secret with tls.crt, tls.key and ca.crt. Empty: each server generates a certificate.
   existingSecret: ""
+  publicCa: false  # True: the Secret needs no ca.crt, which an ACME issuer does not provide.
   mode: permissive  # Or enforcing.
   requireClientCertificate: false
 

@@ -31,6 +31,9 @@ REJECTED = (
     ({"settings": {"featureLevelMax": 2}}, "cluster record"),
     ({"podAnnotations": {"raftmq/broker.conf": ""}}, "the chart decides"),
     ({"tls": {"requireClientCertificate": True, "existingSecret": "tls"}}, "enforcing"),
+    ({"tls": {"publicCa": True}}, "needs tls.existingSecret"),
+    ({"tls": {"publicCa": True, "existingSecret": "tls", "mode": "enforcing",
+              "requireClientCertificate": True}}, "needs ca.crt"),
     ({"external": {"type": "NodePort"}}, "need external.host"),
     ({"external": {"host": "mq", "type": "NodePort"}}, "need each other"),
     ({"external": {"host": "mq:9876"}}, "host"),
@@ -94,6 +97,13 @@ class Values(unittest.TestCase):
                     done = self.render(helm, values)
                     self.assertNotEqual(done.returncode, 0)
                     self.assertIn(reason, done.stderr)
+
+    def test_a_public_certificate_needs_no_ca_file(self):
+        for helm in self.helms:
+            for public in True, False, None:  # None: values reused from an earlier release.
+                done = self.render(helm, {"tls": {"existingSecret": "tls", "publicCa": public}})
+                self.assertIn("tls.server.certPath", done.stdout, done.stderr)
+                self.assertEqual("tls/ca.crt" in done.stdout, not public)
 
     def test_names_that_are_too_long(self):
         helm = self.helms[0]

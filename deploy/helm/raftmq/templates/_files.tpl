@@ -46,7 +46,7 @@ authorizationEnabled=true
 {{- if or .Values.tls.existingSecret (eq .Values.tls.mode "enforcing") }}
 tls.enable=true
 {{- end }}
-{{- if .Values.tls.existingSecret }}
+{{- if and .Values.tls.existingSecret (not .Values.tls.publicCa) }}
 tls.client.trustCertPath=/etc/raftmq/tls/ca.crt
 tls.client.certPath=/etc/raftmq/tls/tls.crt
 tls.client.keyPath=/etc/raftmq/tls/tls.key
@@ -92,7 +92,7 @@ externalListenPort=9877
 namesrv={{ include "raftmq.nameservers" . }}
 credentials=/etc/raftmq/admin.credentials
 tls=true
-{{- if .Values.tls.existingSecret }}
+{{- if and .Values.tls.existingSecret (not .Values.tls.publicCa) }}
 tls-trust=/etc/raftmq/tls/ca.crt
 tls-cert=/etc/raftmq/tls/tls.crt
 tls-key=/etc/raftmq/tls/tls.key
@@ -132,7 +132,9 @@ projected:
         items:
           - {key: tls.crt, path: tls/tls.crt}
           - {key: tls.key, path: tls/tls.key}
+          {{- if not $.Values.tls.publicCa }}
           - {key: ca.crt, path: tls/ca.crt}
+          {{- end }}
     {{- end }}
     {{- if and $broker $.Values.archive.url }}{{ with $.Values.archive }}
     - secret:

@@ -36,6 +36,9 @@
 {{- end }}
 
 {{- include "raftmq.checkKeyChange" . }}
+{{- if and $v.tls.publicCa (or (not $v.tls.existingSecret) $v.tls.requireClientCertificate) }}
+  {{- fail "tls.publicCa needs tls.existingSecret, and excludes tls.requireClientCertificate, which needs ca.crt" }}
+{{- end }}
 {{- if and $v.tls.requireClientCertificate (or (not $v.tls.existingSecret) (ne $v.tls.mode "enforcing")) }}
   {{- fail "tls.requireClientCertificate needs tls.existingSecret and tls.mode=enforcing" }}
 {{- end }}
