@@ -61,4 +61,5 @@ add_custom_target(programs DEPENDS raftmq-broker raftmq-nameserver raftmq bank-p
 include(GNUInstallDirs)
 install(TARGETS raftmq-broker raftmq-nameserver raftmq raftmq-keepalived-check
         RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-install(DIRECTORY deploy/config deploy/systemd DESTINATION ${CMAKE_INSTALL_DATADIR}/raftmq)
+install(DIRECTORY deploy/config deploy/haproxy deploy/monitoring deploy/systemd
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/raftmq)
