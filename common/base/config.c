@@ -213,9 +213,15 @@ static void report_unknown(const struct config *config, const char *origin, stru
 
 /* --- Assigning ---------------------------------------------------------------------------- */
 
+/* A declared key that is also listed as ignored keeps its value instead. */
 static enum status reject_value(const struct config *config, const char *origin,
                                 const struct config_key *key, struct slice value)
 {
+    if (is_listed(config->ignored, slice_text(key->name))) {
+        log_warn(config->log, "bad configuration value ignored", "at=%s key=%s: it has no effect",
+                 origin, key->name);
+        return STATUS_OK;
+    }
     struct buf allowed = {0};
     struct buf text = {0};
     config_value_describe(key, &allowed);

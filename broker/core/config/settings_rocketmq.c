@@ -13,6 +13,8 @@
  * own warning. */
 const char settings_rocketmq_ignored[] =
     "aclCacheExpiredSecond aclCacheMaxNum aclCacheRefreshSecond authConfigPath "
+    // These two are also declared, because tools read them back.
+    "deleteWhen diskMaxUsedSpaceRatio "
     // Ignoring these passwords is safe, because an encrypted key makes the start fail.
     "tls.client.keyPassword tls.server.keyPassword "
     "abortFile adminBrokerThreadPoolNums allAckInSyncStateSet brokerFastFailureEnable brokerIP2 "
