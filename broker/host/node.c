@@ -56,9 +56,13 @@ static void log_unusable(const struct log *log, const char *event, const char *d
 {
     int error = errno;
     char advice[SANDBOX_ADVICE_SIZE];
+    char owner[64] = "";
     sandbox_advice("raftmq-broker", directory, error, advice);
-    log_error(log, event, "storePathRootDir=%s: %s%s; %s%s", directory, strerror(error), advice,
-              advice[0] != '\0' ? "also " : "", remedy);
+    if (error == EACCES) {
+        (void)snprintf(owner, sizeof owner, " (`chown -R %u:%u DIRECTORY`)", geteuid(), getegid());
+    }
+    log_error(log, event, "storePathRootDir=%s: %s%s; %s%s%s", directory, strerror(error), advice,
+              advice[0] != '\0' ? "also " : "", remedy, owner);
 }
 
 /* mkdir -p for the last component only: a wrong path should be seen, not made. Files written for

@@ -67,7 +67,9 @@ bool guard_host(const struct settings *settings, const struct http_request *requ
     }
     return is_address(name) ||
            http_fail(response, HTTP_MISDIRECTED,
-                     "the console is not served as \"%s\"; add it to httpAllowedHosts", name);
+                     "the console is not served as \"%s\"; add it to httpAllowedHosts, in a "
+                     "container with -e RAFTMQ_HTTP_ALLOWED_HOSTS=%s",
+                     name, name);
 }
 
 static bool same_origin(const struct http_request *request)
