@@ -62,6 +62,7 @@ struct options {
     const char *config;
     const char *keepalived_file;
     const char *dev_faults; /* SEED:PERCENT */
+    bool dev_clock;
     const char *overrides[OVERRIDES_MAX];
     size_t override_count;
     char namesrv[2 * CONFIG_VALUE_MAX];
@@ -76,10 +77,18 @@ static int print_settings(void)
     return EXIT_SUCCESS;
 }
 
+enum {
+    OPTION_SETTINGS = 256,
+    OPTION_CHECK,
+    OPTION_PRINT,
+    OPTION_FAULTS,
+    OPTION_CLOCK,
+    OPTION_KEEPALIVED
+};
+
 /* -1: go on; otherwise the exit status. */
 static int parse(int argc, char **argv, struct options *options)
 {
-    enum { OPTION_SETTINGS = 256, OPTION_CHECK, OPTION_PRINT, OPTION_FAULTS, OPTION_KEEPALIVED };
     static const struct option longs[] = {
         {"config", required_argument, NULL, 'c'},
         {"namesrv", required_argument, NULL, 'n'},
@@ -88,6 +97,7 @@ static int parse(int argc, char **argv, struct options *options)
         {"check-config", no_argument, NULL, OPTION_CHECK},
         {"print-config", no_argument, NULL, OPTION_PRINT},
         {"dev-faults", required_argument, NULL, OPTION_FAULTS},
+        {"dev-clock", no_argument, NULL, OPTION_CLOCK},
         {"write-keepalived", optional_argument, NULL, OPTION_KEEPALIVED},
         {"help", no_argument, NULL, 'h'},
         {"version", no_argument, NULL, 'V'},
@@ -122,6 +132,9 @@ static int parse(int argc, char **argv, struct options *options)
             break;
         case OPTION_FAULTS:
             options->dev_faults = optarg;
+            break;
+        case OPTION_CLOCK:
+            options->dev_clock = true;
             break;
         case OPTION_SETTINGS:
             return print_settings();
@@ -365,6 +378,7 @@ int main(int argc, char **argv)
         return status;
     }
     log.level = settings.log_level;
+    settings.dev_clock = options.dev_clock;
     settings_fit_host(&settings, process_memory_size(), process_raise_file_limit());
     allocator_tune(&settings);
     // Before any thread starts, so that all inherit it and only serve() sees them.

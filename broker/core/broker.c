@@ -73,6 +73,7 @@ void broker_init(struct broker *broker, const struct settings *settings,
     broker->pack_cache = pack_cache_new(broker);
     balancer_init(&broker->balancer, broker);
     log_clock_init(&broker->log_clock, ports->clock);
+    broker->log_clock.trusting = broker->settings->dev_clock;
     broker->relay = relay_new(broker);
     broker->access = access_new(settings);
     EACH_SERVICE(open, broker);

@@ -2,6 +2,9 @@
 #include "admin/cluster/replica_status.h"
 #include "admin/commands/dev/dev_faults.h"
 #include "admin/commands/dev/dev_layout.h"
+#include "admin/commands/dev/dev_logs.h"
+#include "admin/commands/dev/dev_settings.h"
+#include "admin/commands/dev/dev_topics.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
@@ -16,11 +19,16 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#define MOUNTED_CONFIG "/etc/raftmq/broker.conf"
+
 enum {
+    SLOW_START_MS = 30000,
+    TOPICS_TIMEOUT_MS = 10000,
     POLL_MS = 100,
     STARTING_POLL_MS = 25,
     RESTART_DELAY_MS = 5000,
@@ -32,6 +40,7 @@ struct child {
     char name[16];
     pid_t pid;         /* 0 while the child process is not running. */
     uint64_t start_ms; /* The monotonic time at which to start or restart the child process. */
+    long shown;        /* Bytes of its log that have been scanned. */
 };
 
 struct dev {
@@ -42,7 +51,11 @@ struct dev {
     char nameserver[HOST_TEXT_SIZE];
     char published[HOST_TEXT_SIZE]; /* As the leader reports it, perhaps from an earlier run. */
     sigset_t stop_signals;
+    struct cli client;           /* How to connect to the cluster. Only its copies do. */
+    uint64_t topics_deadline_ms; /* Monotonic; 0 before the first attempt to create them. */
+    bool start_failed;
     bool ready;
+    int ready_mark;       /* A descriptor for deploy/docker/healthcheck to find, or -1. */
     sigset_t kill_signal; /* Asks for the death of the first broker group's leader. */
     bool kill_wanted;
     struct dev_fault_plan faults;
@@ -116,6 +129,13 @@ static int open_data(struct dev *dev)
                 access(dev->data, W_OK) == 0;
     int fd = made ? open(dev->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     const char *cause = NULL;
+    if (fd < 0 && errno == EACCES && dev->options->container) {
+        cli_fail(dev->cli, CLI_FAILED,
+                 "cannot use %s: %s; run `chown -R %u:%u` on the mounted directory, or use a named "
+                 "volume",
+                 path, strerror(errno), geteuid(), getegid());
+        return -1;
+    }
     if (fd < 0) {
         cause = strerror(errno);
     } else if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
@@ -173,7 +193,7 @@ static pid_t spawn(char *const *argv, const char *log_path)
 
 static bool start_child(struct dev *dev, int node)
 {
-    enum { ARGUMENTS_MAX = 24 };
+    enum { ARGUMENTS_MAX = 32 };
     struct child *child = &dev->children[node];
     struct buf text = {0};
     char log_path[PATH_MAX];
@@ -185,6 +205,9 @@ static bool start_child(struct dev *dev, int node)
     }
     snprintf(child->name, sizeof child->name, node == 0 ? "nameserver" : "node-%d", node);
     snprintf(log_path, sizeof log_path, "%s/%s.log", dev->data, child->name);
+    if (!dev->ready) {
+        dev_log_show(NULL, log_path, &child->shown, false);
+    }
     pid_t pid = spawn(argv, log_path);
     if (pid < 0) {
         cli_fail(dev->cli, CLI_FAILED, "cannot start %s: %s", child->name, strerror(errno));
@@ -207,6 +230,13 @@ static void report_bad_end(const struct dev *dev, const struct child *child, int
     fprintf(dev->cli->out, "%s %s (%s %d); see %s/%s.log\n", child->name,
             signal != 0 ? "crashed" : "failed", signal != 0 ? "signal" : "status",
             signal != 0 ? signal : WEXITSTATUS(status), dev->data, child->name);
+}
+
+static void show_log(const struct dev *dev, struct child *child)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s.log", dev->data, child->name);
+    dev_log_show(dev->cli, path, &child->shown, dev->options->container);
 }
 
 /* A container's files may be gone by the time that the user reads its output. */
@@ -237,12 +267,15 @@ static bool supervise(struct dev *dev, int node)
     if (child->pid == 0) {
         return now < child->start_ms || start_child(dev, node);
     }
-    if (waitpid(child->pid, &status, WNOHANG) != child->pid) {
+    bool running = waitpid(child->pid, &status, WNOHANG) != child->pid;
+    show_log(dev, child);
+    if (running) {
         return true;
     }
     child->pid = 0;
     child->start_ms = now + RESTART_DELAY_MS;
     if (!dev->ready || (WIFEXITED(status) && WEXITSTATUS(status) != 0)) {
+        dev->start_failed = !dev->ready;
         show_end_of_log(dev, child);
         cli_fail(dev->cli, CLI_FAILED, "%s failed; see %s/%s.log", child->name, dev->data,
                  child->name);
@@ -301,11 +334,9 @@ static bool has_routed_leader(const struct broker_data *group)
  * result. */
 static bool cluster_ready(struct dev *dev, int leaders[MEMBERS_MAX])
 {
-    const struct raftmq_client_options options = {.nameservers = dev->nameserver,
-                                                  .worker_threads = 1};
-    struct cli quiet = {.nameservers = dev->nameserver, .timeout_ms = 1000};
+    struct cli quiet = dev->client;
     struct brokers brokers;
-    if (raftmq_client_new(&options, &quiet.client, NULL) != RAFTMQ_OK) {
+    if (cli_connect(&quiet) != CLI_OK) {
         return false;
     }
     bool ready = brokers_registered(&quiet, &brokers) == CLI_OK &&
@@ -348,6 +379,11 @@ static void print_addresses(const struct dev *dev)
     }
     fprintf(out, "\nConsole: http://127.0.0.1:%d/", dev_http_port(dev->options, 1));
     fprintf(out, "\nReady. Point RocketMQ clients at %s. Press Ctrl-C to stop.\n", dev->nameserver);
+    if (getenv("RAFTMQ_IN_IMAGE") != NULL) {
+        fputs("Published ports and other containers cannot reach these addresses. For them, run "
+              "`raftmq dev --container`.\n",
+              out);
+    }
 }
 
 static void print_ports(const struct dev *dev)
@@ -358,10 +394,12 @@ static void print_ports(const struct dev *dev)
             "\n  nameserver  port %d\n  broker      port %d\n  gRPC        port %d\n  console     "
             "port %d\n\n"
             "Clients on the host are sent to the broker at %s.\n"
-            "This broker is open to everyone who reaches these ports. It is not for production.\n"
+            "This broker %s. It is not for production.\n"
             "Ready. Point RocketMQ clients at the nameserver.\n",
             (int)dev->options->port, front[FRONT_BROKER].port, front[FRONT_GRPC].port,
-            front[FRONT_CONSOLE].port, dev->published);
+            front[FRONT_CONSOLE].port, dev->published,
+            dev->options->credentials != NULL ? "requires credentials"
+                                              : "is open to everyone who reaches these ports");
 }
 
 static void inject_faults(struct dev *dev)
@@ -369,7 +407,6 @@ static void inject_faults(struct dev *dev)
     int leaders[MEMBERS_MAX] = {0};
     bool all_run = true;
     for (int node = 1; node <= dev->options->nodes; node++) {
-        dev_fault_show(&dev->faults, dev->data, node, dev->cli->out);
         all_run = all_run && dev->children[node].pid != 0;
     }
     int group = !all_run ? -1
@@ -378,8 +415,10 @@ static void inject_faults(struct dev *dev)
                     : dev_fault_next_kill(&dev->faults, clock_monotonic_ms(clock_system()),
                                           dev_group_count(dev->options));
     if (group >= 0 && cluster_ready(dev, leaders) && leaders[group] != 0) {
-        fprintf(dev->cli->out, "fault: killing node-%d, the leader of broker-%c\n", leaders[group],
-                'a' + group);
+        char usual[sizeof "broker-a"];
+        snprintf(usual, sizeof usual, "broker-%c", 'a' + group);
+        fprintf(dev->cli->out, "fault: killing node-%d, the leader of %s\n", leaders[group],
+                dev->options->container ? dev->options->group : usual);
         kill(dev->children[leaders[group]].pid, SIGKILL);
         dev->kill_wanted = false;
     }
@@ -400,12 +439,40 @@ static enum cli_exit plan_faults(struct dev *dev, struct dev_options *options)
     return CLI_OK;
 }
 
+/* Creates the topics, and then announces the cluster. Leaders still move at first, so a failure
+ * counts only if it lasts. */
+static enum cli_exit finish_start(struct dev *dev)
+{
+    uint64_t now = clock_monotonic_ms(clock_system());
+    struct cli client = dev->client;
+    dev->topics_deadline_ms =
+        dev->topics_deadline_ms != 0 ? dev->topics_deadline_ms : now + TOPICS_TIMEOUT_MS;
+    bool last = now >= dev->topics_deadline_ms;
+    client.err = last ? dev->cli->err : NULL;
+    client.timeout_ms = TOPICS_TIMEOUT_MS;
+    enum cli_exit code = cli_connect(&client);
+    if (code == CLI_OK) {
+        code = dev_topics_create(&client, &dev->options->topics);
+        raftmq_client_close(client.client);
+    }
+    if (code != CLI_OK) {
+        dev->topics_deadline_ms = code == CLI_USAGE ? now : dev->topics_deadline_ms;
+        return last ? code : CLI_OK;
+    }
+    dev->ready = true;
+    dev->ready_mark = memfd_create("raftmq-dev-ready", MFD_CLOEXEC);
+    if (dev->options->credentials != NULL) {
+        fprintf(dev->cli->out, "Access control is on. Give the CLI --credentials %s\n",
+                dev->options->credentials);
+    }
+    (dev->options->container ? print_ports : print_addresses)(dev);
+    return CLI_OK;
+}
+
 static enum cli_exit serve(struct dev *dev)
 {
     int leaders[MEMBERS_MAX] = {0};
-    for (int node = 1; node <= dev->options->nodes; node++) {
-        dev_fault_show(&dev->faults, dev->data, node, NULL);
-    }
+    uint64_t slow_ms = clock_monotonic_ms(clock_system()) + SLOW_START_MS;
     if (dev->options->faults) {
         fprintf(dev->cli->out, "Faults are injected; --seed %lld repeats them.\n",
                 (long long)dev->options->seed);
@@ -417,9 +484,16 @@ static enum cli_exit serve(struct dev *dev)
                 return CLI_FAILED;
             }
         }
-        if (!dev->ready && cluster_ready(dev, leaders)) {
-            dev->ready = true;
-            (dev->options->container ? print_ports : print_addresses)(dev);
+        enum cli_exit code =
+            !dev->ready && cluster_ready(dev, leaders) ? finish_start(dev) : CLI_OK;
+        if (code != CLI_OK) {
+            return code;
+        }
+        if (!dev->ready && clock_monotonic_ms(clock_system()) >= slow_ms) {
+            slow_ms += SLOW_START_MS;
+            cli_fail(dev->cli, CLI_OK,
+                     "still waiting for the nodes to register and respond; see the logs in %s",
+                     dev->data);
         }
         dev->kill_wanted |= sigtimedwait(&dev->kill_signal, NULL, &(struct timespec){0}) > 0;
         if (dev->ready && (dev->options->faults || dev->kill_wanted)) {
@@ -448,60 +522,68 @@ static enum cli_exit serve_through_relay(struct dev *dev)
     return code;
 }
 
-/* Checks the published address, and sets the defaults that the nodes inherit. */
-static enum cli_exit plan_container(struct cli *cli, struct dev_options *options)
+static enum cli_exit run_cluster(struct dev *dev)
 {
-    // The nodes' command lines outrank these variables, so they take effect here.
-    static const char *const variables[] = {"RAFTMQ_EXTERNAL_ADDRESS", "RAFTMQ_BROKER_IP1"};
-    const char *source = "--publish";
-    for (size_t i = 0; options->publish == NULL && i < sizeof variables / sizeof *variables; i++) {
-        source = variables[i];
-        const char *value = getenv(source);
-        options->publish = value != NULL && value[0] != '\0' ? value : NULL;
+    sigemptyset(&dev->stop_signals);
+    sigaddset(&dev->stop_signals, SIGINT);
+    sigaddset(&dev->stop_signals, SIGTERM);
+    sigprocmask(SIG_BLOCK, &dev->stop_signals, NULL);
+    sigemptyset(&dev->kill_signal);
+    sigaddset(&dev->kill_signal, SIGUSR1);
+    sigprocmask(SIG_BLOCK, &dev->kill_signal, NULL);
+    enum cli_exit code = dev_is_relayed(dev->options) ? serve_through_relay(dev) : serve(dev);
+    if (dev->ready_mark >= 0) {
+        close(dev->ready_mark);
     }
-    if (!dev_published_address(options, &(struct host){0})) {
-        return cli_fail(cli, CLI_USAGE, "%s takes HOST, PORT or HOST:PORT, not \"%s\"", source,
-                        options->publish);
+    stop_children(dev, dev->children + 1, (size_t)dev->options->nodes);
+    stop_children(dev, dev->children, 1);
+    fprintf(dev->cli->out, "Stopped. The data stays in %s\n", dev->data);
+    return code;
+}
+
+/* Sets *start_failed if a server ended before the cluster was ready. */
+static enum cli_exit run_with(struct cli *cli, struct dev_options options, bool *start_failed)
+{
+    struct dev dev = {.cli = cli, .options = &options, .ready_mark = -1};
+    snprintf(dev.nameserver, sizeof dev.nameserver, "127.0.0.1:%d", (int)options.port);
+    dev.client = (struct cli){.nameservers = dev.nameserver, .timeout_ms = 1000, .out = cli->out};
+    struct config *config = dev_settings_read(options.config);
+    bool valid = plan_faults(&dev, &options) == CLI_OK &&
+                 (!options.container || dev_settings_publish(cli, config, &options) == CLI_OK);
+    enum cli_exit code = valid ? CLI_FAILED : CLI_USAGE;
+    int lock = valid && find_programs(&dev) && ports_free(&dev) ? open_data(&dev) : -1;
+    if (lock >= 0) {
+        code = dev_settings_apply(cli, config, dev.data, &options, &dev.client);
+        code = code == CLI_OK ? run_cluster(&dev) : code;
+        close(lock);
     }
-    // With the usual reserve, a small tmpfs is full from the start. A variable would outrank a
-    // file.
-    if (options->config == NULL) {
-        setenv("RAFTMQ_DISK_RESERVE_SIZE", "16MiB", 0);
-    }
-    return CLI_OK;
+    config_free(config);
+    *start_failed = dev.start_failed;
+    return code;
 }
 
 static enum cli_exit run_dev(struct cli *cli, const void *options, char **arguments)
 {
     (void)arguments;
     struct dev_options chosen = *(const struct dev_options *)options;
-    struct dev dev = {.cli = cli, .options = &chosen};
+    bool start_failed;
     chosen.nodes = chosen.nodes != 0 ? chosen.nodes : chosen.container ? 1 : 3;
     if (chosen.publish != NULL && !chosen.container) {
         return cli_fail(cli, CLI_USAGE, "--publish needs --container");
     }
-    if (plan_faults(&dev, &chosen) != CLI_OK ||
-        (chosen.container && plan_container(cli, &chosen) != CLI_OK)) {
-        return CLI_USAGE;
+    if (chosen.container && chosen.config == NULL && access(MOUNTED_CONFIG, F_OK) == 0) {
+        chosen.config = MOUNTED_CONFIG;
+        enum cli_exit code = run_with(cli, chosen, &start_failed);
+        if (!start_failed || dev_settings_may_restrict(MOUNTED_CONFIG)) {
+            return code;
+        }
+        // Release 0.6 did not read the file, so a container may have one that never fitted.
+        fflush(cli->out);
+        cli_fail(cli, CLI_OK,
+                 "starting again WITHOUT " MOUNTED_CONFIG "; to require it, name it with -c");
+        chosen.config = NULL;
     }
-    snprintf(dev.nameserver, sizeof dev.nameserver, "127.0.0.1:%d", (int)dev.options->port);
-    int lock = find_programs(&dev) && ports_free(&dev) ? open_data(&dev) : -1;
-    if (lock < 0) {
-        return CLI_FAILED;
-    }
-    sigemptyset(&dev.stop_signals);
-    sigaddset(&dev.stop_signals, SIGINT);
-    sigaddset(&dev.stop_signals, SIGTERM);
-    sigprocmask(SIG_BLOCK, &dev.stop_signals, NULL);
-    sigemptyset(&dev.kill_signal);
-    sigaddset(&dev.kill_signal, SIGUSR1);
-    sigprocmask(SIG_BLOCK, &dev.kill_signal, NULL);
-    enum cli_exit code = dev_is_relayed(&chosen) ? serve_through_relay(&dev) : serve(&dev);
-    stop_children(&dev, dev.children + 1, (size_t)dev.options->nodes);
-    stop_children(&dev, dev.children, 1);
-    fprintf(cli->out, "Stopped. The data stays in %s\n", dev.data);
-    close(lock);
-    return code;
+    return run_with(cli, chosen, &start_failed);
 }
 
 static const struct dev_options defaults = {
@@ -522,6 +604,9 @@ static const struct cli_flag flags[] = {
      offsetof(struct dev_options, grpc_port), 1, UINT16_MAX - MEMBERS_MAX},
     {'c', "config", CLI_TEXT, "FILE", "more broker settings", offsetof(struct dev_options, config),
      0, 0},
+    {'T', "topic", CLI_LIST, "NAME[:TYPE]",
+     "create it at the start; may be repeated (also: $RAFTMQ_DEV_TOPICS)",
+     offsetof(struct dev_options, topics), 0, 0},
     {8, "container", CLI_SWITCH, NULL, "serve clients outside this container",
      offsetof(struct dev_options, container), 0, 0},
     {14, "publish", CLI_TEXT, "[HOST:]PORT",
@@ -551,7 +636,8 @@ const struct cli_command dev_commands[] = {
             "a node; it is restarted after 5 seconds. SIGUSR1 kills the leader of broker-a.\n\n"
             "With --container there is one broker group, by default on one node. It is open on "
             "all\n"
-            "interfaces, has its console on port 8080, and keeps its data in /var/lib/raftmq.\n",
+            "interfaces, has its console on port 8080, and keeps its data in /var/lib/raftmq.\n"
+            "Without --config, it reads " MOUNTED_CONFIG " if that exists.\n",
         .flags = flags,
         .defaults = &defaults,
         .options_size = sizeof defaults,

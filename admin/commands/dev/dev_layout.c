@@ -81,6 +81,11 @@ static void put_container_settings(const struct dev_options *options, struct buf
     ASSERT(dev_published_address(options, &published));
     buf_printf(out, "-sexternalAddress=%s%c", host_text(published, address), 0);
     buf_printf(out, "-slogSparseFiles=true%c-shttpRemoteAccess=true%c", 0, 0);
+    // These two have taken effect, so the node must not warn that it ignores them.
+    buf_printf(out, "-sbrokerIP1=%c-sbrokerName=%c", 0, 0);
+    if (!options->has_reserve) { // With the usual one, a small tmpfs is full from the start.
+        buf_printf(out, "-sdiskReserveSize=16MiB%c", 0);
+    }
     if (dev_is_relayed(options)) {
         buf_printf(out, "-sstableAddress=127.0.0.1:%d%c", (int)options->broker_port, 0);
     } else {
@@ -97,6 +102,10 @@ static void put_node_settings(const struct dev_options *options, int node, struc
     buf_printf(out, "-smetadataPortOffset=%d%c", METADATA_PORT_OFFSET, 0);
     buf_printf(out, "-sinitialUnfinishedReservedTimeMs=30d%c", 0);
     buf_printf(out, "-sgrpcServerPort=%d%c", dev_grpc_port(options, node), 0);
+    buf_printf(out, "--dev-clock%c", 0); // A laptop sleeps.
+    if (options->credentials != NULL) {
+        buf_printf(out, "-sadminCredentialsPath=%s%c", options->credentials, 0);
+    }
     if (options->config != NULL) {
         buf_printf(out, "--config=%s%c", options->config, 0);
     }
@@ -112,8 +121,8 @@ static void put_node_settings(const struct dev_options *options, int node, struc
         int port = dev_client_port(options, i, 0);
         buf_printf(out, "%d@127.0.0.1:%d:%d;", i, port, port + RAFT_PORT_OFFSET);
     }
-    buf_printf(out, "%c-sgroups=", 0);
-    for (int i = 0; i < dev_group_count(options); i++) {
+    buf_printf(out, "%c-sgroups=%s", 0, options->container ? options->group : "");
+    for (int i = 0; !options->container && i < dev_group_count(options); i++) {
         buf_printf(out, "broker-%c;", 'a' + i);
     }
     buf_put_u8(out, 0);
@@ -131,6 +140,10 @@ void dev_put_arguments(const struct dev_options *options, const char *programs, 
         buf_printf(out, "%s/raftmq-broker%c-sstorePathRootDir=%s/node-%d%c", programs, 0, data,
                    node, 0);
         put_node_settings(options, node, out);
+    }
+    if (options->key != NULL) {
+        buf_printf(out, "-sclusterKeyPath=%s%c-sclusterKeyMode=%s%c", options->key, 0,
+                   options->key_mode, 0);
     }
     buf_printf(out, "-shttpPort=%d%c", dev_http_port(options, node), 0);
 }

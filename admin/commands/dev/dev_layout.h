@@ -3,6 +3,7 @@
 #ifndef ADMIN_COMMANDS_DEV_DEV_LAYOUT_H
 #define ADMIN_COMMANDS_DEV_DEV_LAYOUT_H
 
+#include "admin/cli.h"
 #include "admin/commands/dev/dev_relay.h"
 #include "common/base/buf.h"
 #include "common/base/cluster/host.h"
@@ -31,6 +32,13 @@ struct dev_options {
     int64_t seed; /* `seed`, `percent` and `kill_s` are -1 if their options were not given. */
     int64_t percent;
     int64_t kill_s;
+    struct cli_list topics;
+    /* Derived from the broker settings (dev_settings.h): */
+    const char *group; /* The name of a container's broker group. */
+    const char *key;   /* The cluster key's file, or NULL. */
+    const char *key_mode;
+    const char *credentials; /* A super user's file, or NULL without access control. */
+    bool has_reserve;        /* They set diskReserveSize. */
 };
 
 int dev_group_count(const struct dev_options *options);

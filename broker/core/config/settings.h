@@ -97,6 +97,7 @@ struct settings {
     enum settings_style style;
     struct security_settings security;
     struct archive_settings archive;
+    bool dev_clock;               /* No key: `raftmq dev` follows a step of the clock at once. */
     struct dev_faults dev_faults; /* No key: main() sets it, */
     uint64_t memory_size;         /* and the host's bytes of memory; 0: not known. */
     int32_t route_withheld;       /* The bits that routePermission lacks. */

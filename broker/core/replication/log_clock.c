@@ -83,7 +83,7 @@ uint64_t log_clock_follow(struct log_clock *log_clock, struct clock_vote vote)
     // Nor is the first agreement a step: doubt would hold the log's time back, and age its entries.
     bool first = !log_clock->set ||
                  (vote.standing == CLOCKS_AGREE && !log_clock->undisputed && target_ms > group_ms);
-    if (!first && !clocks_agree(group_ms, target_ms) &&
+    if (!first && !log_clock->trusting && !clocks_agree(group_ms, target_ms) &&
         !outlasts_doubt(log_clock, group_ms, target_ms)) {
         return 0;
     }

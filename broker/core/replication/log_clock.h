@@ -25,6 +25,7 @@ struct clock_mark {
 struct log_clock {
     const struct clock *clock;
     enum clock_standing standing;
+    bool trusting;           /* The owner may set it, so that no step is doubted. */
     bool set;                /* A vote has been followed. */
     bool undisputed;         /* Also one that was no dispute. */
     bool on_wall;            /* The own wall clock is the group's time. */
