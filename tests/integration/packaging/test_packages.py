@@ -94,9 +94,9 @@ class Packages(unittest.TestCase):
     def test_debian_packages(self):
         self.make_clean_root()
         run("cp", *self.packages.glob("*.deb"), self.root / "tmp")
-        # The image's own installation step.
-        dockerfile = (ROOT / "deploy/docker/Dockerfile").read_text()
-        self.inside(re.search(r"RUN (groupadd.*?)\nUSER", dockerfile, re.DOTALL)[1])
+        self.inside("echo 'deb http://deb.debian.org/debian bookworm-backports main'"
+                    " >/etc/apt/sources.list.d/backports.list; apt-get update; apt-get install -y"
+                    " --no-install-recommends libraft0/bookworm-backports /tmp/raftmq_*.deb")
         prefix = ["chroot", "--userspec=raftmq:raftmq", self.root]
         self.assert_units_start(prefix)
         self.inside("apt-get update; apt-get install -y --no-install-recommends gcc libc6-dev"

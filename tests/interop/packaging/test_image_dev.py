@@ -132,6 +132,23 @@ class OneContainer(unittest.TestCase):
 
 
 @pytest.mark.long
+class Health(unittest.TestCase):
+    def test_with_a_mounted_file_and_topics_and_beside_other_commands(self) -> None:
+        network = self.enterContext(Network())
+        laptop = PodmanHost(network)
+        file = Path(network.directory, "broker.conf")
+        file.write_text("brokerName=shop\n")
+        start = "run", "--detach", "--pull=never", "--read-only", "--cap-drop=all"
+        laptop.podman(*start, "--name=mq", f"-v{file}:/etc/raftmq/broker.conf",
+                      "-eRAFTMQ_DEV_TOPICS=Orders:fifo", *COMMAND)
+        wait_for("health", lambda: laptop.host.attempt(
+            "podman", "healthcheck", "run", "mq").returncode == 0, 60)
+        self.assertIn("shop", laptop.podman("exec", "mq", "raftmq", "topic", "describe", "Orders"))
+        for command in [], ["raftmq-nameserver"]:
+            laptop.podman("healthcheck", "run", laptop.podman(*start, "raftmq", *command))
+
+
+@pytest.mark.long
 @unittest.skipUnless(shutil.which("mvn"), "Maven is not available")
 class TestcontainersExample(unittest.TestCase):
     def setUp(self) -> None:

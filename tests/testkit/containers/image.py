@@ -14,7 +14,7 @@ from pathlib import Path
 from tests.testkit.cluster import BINARIES
 from tests.testkit.containers.container_tools import PLACE, ROOT, from_debian, run
 
-BASE = "docker.io/library/debian:bookworm-slim"
+BASE = "docker.io/library/debian:trixie-slim"
 NAME = "localhost/raftmq"
 STORE = PLACE / "images"
 PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -41,7 +41,7 @@ def make_base():
     root = STORE / "base"
     shutil.rmtree(root, ignore_errors=True)
     root.mkdir(parents=True)
-    run("unshare", "--mount", "debootstrap", "--variant=minbase", "bookworm", root)
+    run("unshare", "--mount", "debootstrap", "--variant=minbase", "trixie", root)
     # As in Debian's own image.
     (root / "etc/dpkg/dpkg.cfg.d/unsafe-io").write_text("force-unsafe-io\n")
     shutil.rmtree(root / "var/cache/apt")
