@@ -5,7 +5,7 @@
 FROM debian:trixie-slim AS build
 WORKDIR /src
 COPY . .
-RUN echo "Compiling raftmq takes several minutes." && deploy/docker/stage /stage
+RUN echo "Compiling raftmq takes about five CPU minutes." && deploy/docker/stage /stage
 
 FROM debian:trixie-slim
 COPY --from=build /stage/depends /tmp/
