@@ -562,6 +562,29 @@ static enum cli_exit run_with(struct cli *cli, struct dev_options options, bool 
     return code;
 }
 
+/* Release 0.6 did not read the file, so a container may have one that never fitted. */
+static enum cli_exit run_with_mounted(struct cli *cli, struct dev_options bare)
+{
+    bool start_failed;
+    struct dev_options whole = bare;
+    whole.config = MOUNTED_CONFIG;
+    enum cli_exit code = run_with(cli, whole, &start_failed);
+    if (!start_failed || dev_settings_may_restrict(MOUNTED_CONFIG)) {
+        return code;
+    }
+    fflush(cli->out);
+    cli_fail(cli, CLI_OK,
+             "starting again WITHOUT " MOUNTED_CONFIG "; to require it, name it with -c");
+    // Data keeps its names for good. With other ones, the corrected file would not fit it.
+    struct config *config = dev_settings_read(MOUNTED_CONFIG);
+    struct dev_options named = bare;
+    if (dev_settings_names(config, &named)) {
+        code = run_with(cli, named, &start_failed);
+    }
+    config_free(config);
+    return start_failed ? run_with(cli, bare, &start_failed) : code;
+}
+
 static enum cli_exit run_dev(struct cli *cli, const void *options, char **arguments)
 {
     (void)arguments;
@@ -571,17 +594,17 @@ static enum cli_exit run_dev(struct cli *cli, const void *options, char **argume
     if (chosen.publish != NULL && !chosen.container) {
         return cli_fail(cli, CLI_USAGE, "--publish needs --container");
     }
-    if (chosen.container && chosen.config == NULL && access(MOUNTED_CONFIG, F_OK) == 0) {
-        chosen.config = MOUNTED_CONFIG;
-        enum cli_exit code = run_with(cli, chosen, &start_failed);
-        if (!start_failed || dev_settings_may_restrict(MOUNTED_CONFIG)) {
-            return code;
+    if (chosen.container && chosen.config == NULL) {
+        if (access(MOUNTED_CONFIG, R_OK) == 0) {
+            return run_with_mounted(cli, chosen);
         }
-        // Release 0.6 did not read the file, so a container may have one that never fitted.
-        fflush(cli->out);
-        cli_fail(cli, CLI_OK,
-                 "starting again WITHOUT " MOUNTED_CONFIG "; to require it, name it with -c");
-        chosen.config = NULL;
+        if (errno == EACCES) {
+            return cli_fail(cli, CLI_FAILED,
+                            "cannot read " MOUNTED_CONFIG
+                            ", which may ask for access control; let user %u read it, or ignore it "
+                            "with -c /dev/null",
+                            geteuid());
+        }
     }
     return run_with(cli, chosen, &start_failed);
 }

@@ -34,8 +34,9 @@ struct dev_options {
     int64_t kill_s;
     struct cli_list topics;
     /* Derived from the broker settings (dev_settings.h): */
-    const char *group; /* The name of a container's broker group. */
-    const char *key;   /* The cluster key's file, or NULL. */
+    const char *group;   /* The name of a container's broker group. */
+    const char *cluster; /* Replaces brokerClusterName, or NULL. */
+    const char *key;     /* The cluster key's file, or NULL. */
     const char *key_mode;
     const char *credentials; /* A super user's file, or NULL without access control. */
     bool has_reserve;        /* They set diskReserveSize. */

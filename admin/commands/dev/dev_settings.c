@@ -11,9 +11,11 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static const struct config_key keys[] = {
+    {"brokerClusterName", CONFIG_TEXT, "", 0, 0, ""},
     {"brokerName", CONFIG_TEXT, "", 0, 0, ""},
     {"brokerIP1", CONFIG_TEXT, "", 0, 0, ""},
     {"externalAddress", CONFIG_TEXT, "", 0, 0, ""},
@@ -40,9 +42,11 @@ bool dev_settings_may_restrict(const char *path)
 {
     static const char *const parts[] = {"acl", "auth", "tls"};
     struct buf text = {0};
-    // UTF-16 cannot be judged.
-    bool found =
-        file_read(path, CONFIG_FILE_MAX, &text) == STATUS_OK && strlen(buf_text(&text)) < text.size;
+    struct stat file;
+    // Neither UTF-16 nor an unread file can be judged. A mount without a source is a directory.
+    bool found = file_read(path, CONFIG_FILE_MAX, &text) == STATUS_OK
+                     ? strlen(buf_text(&text)) < text.size
+                     : stat(path, &file) != 0 || !S_ISDIR(file.st_mode);
     struct config_reader reader = {.rest = buf_slice(&text)};
     for (struct config_line line; !found && config_reader_next(&reader, &line);) {
         char *key = mem_copy_text(line.key);
@@ -66,6 +70,13 @@ static const char *text_or_null(const struct config *config, const char *key)
 {
     const char *text = config_text(config, key);
     return text[0] == '\0' ? NULL : text;
+}
+
+bool dev_settings_names(const struct config *config, struct dev_options *options)
+{
+    options->cluster = text_or_null(config, "brokerClusterName");
+    options->group = text_or_null(config, "brokerName");
+    return options->cluster != NULL || options->group != NULL;
 }
 
 /* A variable outranks the file. */
@@ -117,16 +128,18 @@ static void find_stored_group(const char *data, const char *wanted, struct name 
     closedir(node);
 }
 
-static const char *name_group(struct cli *cli, struct config *config, const char *data)
+/* `kept` is the name from a file that was set aside, or NULL. Its faults have been reported. */
+static const char *name_group(struct cli *cli, struct config *config, const char *data,
+                              const char *kept)
 {
     struct name name;
-    const char *given = text_or_null(config, "brokerName");
+    const char *given = kept != NULL ? kept : text_or_null(config, "brokerName");
     bool usable =
         given != NULL && broker_name_valid(slice_text(given)) && strlen(given) <= TOPIC_NAME_MAX;
     const char *wanted = usable ? given : "broker-a";
     ASSERT(name_set(&name, slice_text(wanted)));
     find_stored_group(data, wanted, &name);
-    if (given != NULL && strcmp(given, name.text) != 0) {
+    if (kept == NULL && given != NULL && strcmp(given, name.text) != 0) {
         cli_fail(cli, CLI_OK, "%s: brokerName is ignored, because %s; the broker is %s",
                  config_origin(config, "brokerName"),
                  usable ? "existing data keeps its name" : "it takes only A-Z a-z 0-9 _ -",
@@ -158,7 +171,7 @@ enum cli_exit dev_settings_apply(struct cli *cli, struct config *config, const c
                                  struct dev_options *options, struct cli *client)
 {
     if (options->container) {
-        options->group = name_group(cli, config, data);
+        options->group = name_group(cli, config, data, options->group);
     }
     if (is_secured(config)) {
         if (!supply_secret(cli, config, "clusterKeyPath", data, NULL) ||

@@ -75,6 +75,23 @@ class Input(unittest.TestCase):
             self.mount(line)
             self.assertEqual(self.box.attempt("timeout", "30", *DEV).returncode, 1)
 
+    def test_a_file_that_cannot_be_read_stops_the_start(self):
+        self.mount("authenticationEnabled=true")
+        for closed in self.etc / "broker.conf", self.etc:
+            closed.chmod(0)
+            self.addCleanup(closed.chmod, 0o755)
+            done = self.box.attempt("timeout", "30", "setpriv",
+                                    "--bounding-set=-dac_override,-dac_read_search", *DEV)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("let user 0 read it", done.stderr)
+        self.assertIn("open to everyone", self.start(*DEV, "-c", "/dev/null"))
+
+    def test_a_mistake_in_the_file_does_not_give_the_data_other_names(self):
+        for value in "yes", "true", "yes":
+            self.mount("brokerClusterName=Shop", "brokerName=shop", f"traceOn={value}")
+            self.assertEqual("WITHOUT" in self.start(*DEV), value == "yes")
+            self.assertIn("shop", self.box.run("raftmq", "topic", "create", "T"))
+
     def assert_secured(self, *options):
         output = self.start(*DEV, "-c/etc/raftmq/broker.conf", *options)
         self.assertNotIn("open to everyone", output)
