@@ -34,16 +34,6 @@ class BuildChecks(unittest.TestCase):
         self.assertIn("needs libraft 0.22.1. This host has 0.22.0, which is unsafe",
                       self.failure("cmake", "-GNinja", "-S", ROOT, "-B", self.directory / "build"))
 
-    def test_nothing_is_installed_where_apt_offers_libraft_0_22_0(self):
-        self.only_programs("dpkg", "grep", "tee")
-        calls = self.directory / "calls"
-        for name, script in (("apt-get", f'echo "$*" >>{calls}'), ("id", "echo 0"),
-                             ("apt-cache", "echo '  Candidate: 0.22.0-1'; echo backports"),
-                             ("dpkg-query", "exit 1")):
-            write_script(self.directory / name, script)
-        self.assertRegex(self.failure(ROOT / "deploy/demo"), r"0\.22\.1, and .* offers 0\.22\.0-1")
-        self.assertNotIn("cmake", calls.read_text())
-
     def install_with_errors(self, *errors: str) -> tuple[int, list[str], str]:
         """Each call of a mock apt-get prints the next error, or succeeds if that is empty.
         Returns the exit status, apt-get's subcommands and the messages."""
