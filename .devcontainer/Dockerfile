@@ -1,0 +1,13 @@
+# The tools that build and test raftmq, for deploy/in-container and for editors.
+# The context is deploy/. The product's image is deploy/docker/Dockerfile.
+
+FROM docker.io/library/debian:trixie-slim
+COPY install-packages /tmp/
+RUN sh /tmp/install-packages build && sh /tmp/install-packages test \
+    && apt-get install -y -qq --no-install-recommends git tini >/dev/null \
+    && git config --system safe.directory /src \
+    && apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/install-packages
+ENV LANG=C.UTF-8 PATH=/src/build/quick/bin:$PATH
+WORKDIR /src
+# The tests kill process trees, whose orphans somebody must reap.
+ENTRYPOINT ["tini", "-s", "-g", "--"]
