@@ -57,7 +57,8 @@ security:
 tls:
   # A Secret with tls.crt, tls.key and ca.crt. Empty: each server generates a certificate.
   existingSecret: ""
-  publicCa: false  # True: the Secret needs no ca.crt, which an ACME issuer does not provide.
+  # True: the Secret needs no ca.crt, which ACME issuers omit. The chart's own pods then do not verify the certificate.
+  publicCa: false
   mode: permissive  # Or enforcing.
   requireClientCertificate: false
 
