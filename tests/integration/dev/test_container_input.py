@@ -6,8 +6,8 @@ import shutil
 import unittest
 from pathlib import Path
 
-from tests.integration.dev.test_container_mode import addresses
 from tests.integration.remoting import Connection, read_queue, send_fields
+from tests.testkit.clients.routes import addresses
 from tests.testkit.cluster import BINARIES, wait_for
 from tests.testkit.hosts.network import Network
 from tests.testkit.hosts.store_faults import LIBRARY, StoreFaults

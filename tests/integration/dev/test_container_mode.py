@@ -1,21 +1,15 @@
 """`raftmq dev --container` on a host of its own, and addresses that are published at run time."""
 
 import json
-import re
 import signal
 import unittest
 import urllib.request
 
 from tests.integration.remoting import Connection, RemotingError, read_queue, send_fields
+from tests.testkit.clients.routes import addresses
 from tests.testkit.cluster import Cluster, wait_for
 from tests.testkit.codes import Request
 from tests.testkit.hosts.network import PUBLIC, Network
-
-
-def addresses(nameserver, code=Request.GET_ROUTEINFO_BY_TOPIC):
-    with Connection(nameserver) as connection:
-        body = connection.invoke(code, {"topic": "T"}, expect=None).body.decode()
-    return re.findall(r'"([\w.]+:\d+)"', body)
 
 
 def publish(connection, host, port):
