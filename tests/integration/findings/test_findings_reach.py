@@ -181,6 +181,17 @@ class Links(Site):
 
 
 class Storage(Site):
+    def write_to_every_replica(self) -> None:
+        """A replica opens its log's file at its first write, and stops if the file is gone."""
+        self.cli("message", "send", "T", "x", "-b", "broker-a")
+
+        def replicas() -> list[dict]:
+            return document(self.cli("cluster", "status", "-ojson", expect=None))[0]["replicas"]
+
+        sent = max(replica.get("applied", 0) for replica in replicas())
+        wait_for("the message on every disk",
+                 lambda: all(replica.get("applied", 0) >= sent for replica in replicas()))
+
     def test_a_data_directory_is_read_only_or_deleted(self) -> None:
         self.start()
         host = self.hosts[2]
@@ -190,7 +201,9 @@ class Storage(Site):
         self.restart_node_3()
         wait_gone(self.cli, "disk-read-only")
         expect_finding(self)
+        self.write_to_every_replica()
         shutil.rmtree(Path(self.network.directory, "mq3.state/raftmq/broker/broker-a"))
+        self.write_to_every_replica()
         expect_finding(self, "data-directory-missing", says="of broker-a on node 3")
         self.assertRegex(self.cli("doctor", expect=5), "node 3 .* usage unknown")
         self.restart_node_3()
