@@ -5,6 +5,18 @@
 
 enum { SCAN_STEP = 256, SCAN_MAX = 4096 };
 
+/* The group's subscription is that of its last heartbeat, which may not be the holder's. */
+static bool agree(const struct client_group *members)
+{
+    uint64_t filters = client_group_member(members, 0)->habits.filters;
+    for (size_t i = 1; i < members->member_count; i++) {
+        if (client_group_member(members, i)->habits.filters != filters) {
+            return false;
+        }
+    }
+    return true;
+}
+
 int64_t first_match(struct broker *broker, struct slice group, const struct queue *queue,
                     int64_t from)
 {
@@ -12,7 +24,8 @@ int64_t first_match(struct broker *broker, struct slice group, const struct queu
     const struct subscription *subscription =
         members == NULL ? NULL
                         : client_group_subscription(members, name_slice(&queue->topic->name));
-    if (subscription == NULL || subscription->filter == NULL || subscription->filter->tags.all) {
+    if (subscription == NULL || subscription->filter == NULL || subscription->filter->tags.all ||
+        !agree(members)) {
         return from;
     }
     struct index_entry entries[SCAN_STEP];

@@ -8,8 +8,8 @@
 struct broker;
 
 /* Returns the first offset from `from` on that passes the tags of the group's subscription. Returns
- * `from` if the group has no tags, no match is near, or the index cannot be read. Call it within
- * store_attempt() or a store probe. */
+ * `from` if the group has no tags, its members' filters differ, no match is near, or the index
+ * cannot be read. Call it within store_attempt() or a store probe. */
 int64_t first_match(struct broker *broker, struct slice group, const struct queue *queue,
                     int64_t from);
 

@@ -37,11 +37,11 @@ def end(connection, half, commit=True, check=False, expect=0):
                 fromTransactionCheck=check, **half)
 
 
-def heartbeat(connection, group, topic, tags="*", client="client", **consumer):
+def heartbeat(connection, group, topic, tags="*", client="client", version=1, **consumer):
     return call(connection, Request.HEART_BEAT, {"clientID": client, "consumerDataSet": [{
         "groupName": group, "consumeType": "CONSUME_PASSIVELY", "messageModel": "CLUSTERING",
         "consumeFromWhere": "CONSUME_FROM_FIRST_OFFSET", "subscriptionDataSet": [
-            {"topic": topic, "subString": tags, "subVersion": 1, "expressionType": "TAG"}],
+            {"topic": topic, "subString": tags, "subVersion": version, "expressionType": "TAG"}],
         **consumer}]})
 
 
