@@ -59,6 +59,11 @@ static enum status plan_reset(struct broker *broker, struct request *request,
                             offset > skip->offset ? "the group is already past that message"
                                                   : "the group has not reached that message");
     }
+    if (members != NULL && traffic_progress_find(&broker->traffic, group, queue).untouched) {
+        return request_fail(request, STATUS_STALE,
+                            "no consumer has pulled that message since the last skip or reset. If "
+                            "a listener hangs, restart that consumer; nothing was skipped");
+    }
     struct machine_lock lock;
     bool in_order = machine_lock_find(broker->machine, group, topic, queue->id, &lock) &&
                     lock.until_ms > broker_now_ms(broker);
@@ -119,6 +124,11 @@ static void on_skipped(struct broker *broker, const struct waiter *waiter,
                                 ? "that delivery has just ended; nothing was skipped"
                                 : NULL);
         return;
+    }
+    const struct queue *queue =
+        machine_queue_find(broker->machine, name_slice(&skip.topic), skip.queue_id);
+    if (queue != NULL && skip.pop_ms != 0) {
+        traffic_progress(&broker->traffic, name_slice(&skip.group), queue)->skips++;
     }
     struct channel *owner = channels_find(&broker->channels, skip.to_tell);
     if (owner != NULL && owner->language == LANGUAGE_JAVA) {

@@ -93,7 +93,9 @@ static bool watch_offset(const struct look *look, struct pair_watch *pair,
          traffic_pull_offset(&look->broker->traffic, look->group, queue) >= work.offset)) {
         pair->skipped += work.offset - watch->offset;
     }
-    int64_t before = watch->passed;
+    uint32_t skips = traffic_progress_find(&look->broker->traffic, look->group, queue).skips;
+    int64_t before = skips == watch->skips ? watch->passed : INT64_MAX;
+    watch->skips = skips;
     watch->offset = work.offset;
     watch->passed = work.offset - (int64_t)work.popped;
     return watch->passed > i64_max(before, 0);

@@ -62,17 +62,23 @@ static void put_queue(const struct view *view, int32_t id, int64_t offset)
     buf_close(&text);
 }
 
-/* Returns the connection that has recently pulled from the queue or committed an offset in it, or
- * NULL. A push consumer commits every 5 s, so it is found even when it is stuck. */
-static const struct channel *owner_of(const struct view *view, int32_t id)
+/* Returns the connection that last pulled from the queue or committed an offset in it, or NULL. */
+static const struct channel *last_owner_of(const struct view *view, int32_t id)
 {
     const struct broker *broker = view->survey->broker;
+    return channels_find(&broker->channels,
+                         queue_owner(&broker->traffic, view->group, &view->topic->queues[id]));
+}
+
+/* The same if that was recently. A push consumer commits every 5 s, so it is found even when it is
+ * stuck. */
+static const struct channel *owner_of(const struct view *view, int32_t id)
+{
     uint64_t touched_ms = view->pair->queues[id].touched_ms;
     if (touched_ms == 0 || age_of(view, touched_ms) > view->survey->delay_ms / 2) {
         return NULL;
     }
-    return channels_find(&broker->channels,
-                         queue_owner(&broker->traffic, view->group, &view->topic->queues[id]));
+    return last_owner_of(view, id);
 }
 
 enum standstill {
@@ -134,9 +140,13 @@ static int64_t held_offset(const struct view *view, int32_t id)
     const struct queue_front *front = &view->pair->queues[id].front;
     int64_t offset = i64_max(front->offset, queue->offset_first);
     if (front->state == FRONT_QUEUED &&
+        traffic_progress_find(&broker->traffic, view->group, queue).untouched) {
+        return -1;
+    }
+    if (front->state == FRONT_QUEUED &&
         machine_lock_find(broker->machine, view->group, name_slice(&view->pair->topic), id,
                           &(struct machine_lock){0}) &&
-        survey_spend(view->survey, SEARCH_STEPS)) {
+        survey_spend(view->survey, SEARCH_STEPS + view->members->member_count)) {
         return first_match(broker, view->group, queue, offset);
     }
     return front->state == FRONT_PAGED ? -1 : offset;
@@ -166,7 +176,8 @@ static void survey_still(const struct view *view, enum standstill standstill)
     json_key(json, "queues");
     json_begin(json, '[');
     for (size_t i = 0; i < count; i++) {
-        const struct channel *owner = owner_of(view, shown[i]);
+        const struct channel *owner = standstill == STANDSTILL_HELD ? last_owner_of(view, shown[i])
+                                                                    : owner_of(view, shown[i]);
         put_queue(view, shown[i], standstill == STANDSTILL_HELD ? held_offset(view, shown[i]) : -1);
         if (owner != NULL) {
             owners[owner_count++] = owner->host;

@@ -2,6 +2,7 @@
 
 import json
 
+from tests.integration.remoting import pull
 from tests.testkit.clients.operations import call, heartbeat, pop
 from tests.testkit.clusters.web import commit_offset, send
 from tests.testkit.codes import Request, Response
@@ -43,8 +44,14 @@ def test_only_the_named_message_is_skipped(cluster):
 
         for _ in range(2):
             send(broker, "T", TAGS="rare")
-        heartbeat(broker, "pulls", "T", "rare")
+        with cluster.connect("broker-a") as older:  # As in a deployment that changes the tags.
+            heartbeat(older, "pulls", "T", "*", client="older")
+            heartbeat(broker, "pulls", "T", "rare", version=2)
+            assert "not reached" in skip("pulls", 6, expect=1)
+            heartbeat(older, "pulls", "T", "rare", client="older", version=2)
         assert "its next one is @6" in skip("pulls", 3, expect=1)
         assert "not reached" in skip("pulls", 7, expect=1)
+        assert "restart that consumer" in skip("pulls", 6, expect=1)
+        pull(broker, "T", 0, 3, group="pulls", tags="rare")
         skip("pulls", 6)
         assert lag("pulls") == 1
