@@ -48,20 +48,21 @@
       "topic is readable, that all consumers use the same allocation strategy and nameservers, "   \
       "and that none of them hangs.")                                                              \
     X(QUEUE_STUCK, "queue-stuck", WARNING, "application",                                          \
-      "group {group} has not got past one message in {queues} for {stillMs}; backlog: "            \
+      "the progress of group {group} has stood at {queues} for {stillMs}; backlog: "               \
       "{messages}[; clients: {clients}]",                                                          \
       "[That is normal if a message takes so long, or the application commits rarely. "            \
       "{tentative}]Check that the application commits or acknowledges, and look for a listener "   \
-      "that hangs or keeps failing, with a thread dump and the consumer's log. The number after"   \
-      " @ is the message's offset. To give the message up, run `raftmq offset skip -g {group} "    \
-      "TOPIC/BROKER/QUEUE@OFFSET`.")                                                               \
+      "that hangs or keeps failing, with a thread dump and the consumer's log. Restart a "         \
+      "consumer whose listener never returns. The number after @ is the first message that is "    \
+      "not committed. If the log shows that this one cannot be processed, give it up with "        \
+      "`raftmq offset skip -g {group} TOPIC/BROKER/QUEUE@OFFSET`.")                                \
     X(QUEUE_HOT, "queue-hot", NOTE, "application",                                                 \
-      "group {group} is {messages} messages behind, and {queue} has most of the topic's "          \
-      "messages in its broker group[; clients: {clients}]",                                        \
+      "group {group} is at least {messages} messages behind, and {queue} has most of the "         \
+      "topic's messages in its broker group[; clients: {clients}]",                                \
       "Choose a sharding key with more values. More consumers do not help one queue.")             \
     X(CONSUMER_LAG, "consumer-lag", NOTE, "application",                                           \
-      "group {group} has had a backlog on {topics} for a while, and is {messages} messages "       \
-      "behind[; clients: {clients}]",                                                              \
+      "group {group} has had a backlog on {topics} for a while, and is at least {messages} "       \
+      "messages behind[; clients: {clients}]",                                                     \
       "If it does not catch up, add consumers or threads, or make the listener faster. `raftmq "   \
       "group describe {group}` shows each queue.")                                                 \
     X(MESSAGES_MISSED, "messages-missed", WARNING, "application",                                  \

@@ -30,13 +30,13 @@ export const APPLICATION_FINDINGS = {
     "消费者组 {group} 在线，但已有 {stillMs} 无消费者读取 {queues}；{messages} 条消息在等待[；客户端：{clients}]",
     "[对于在批次之间暂停的消费者，这是正常的。{tentative}]检查主题是否可读、所有消费者是否使用相同的分配策略和 NameServer，以及是否有消费者卡死。"],
   "queue-stuck": [
-    "消费者组 {group} 在 {queues} 中已有 {stillMs} 停留在同一条消息；{messages} 条消息在等待[；客户端：{clients}]",
-    "[若一条消息本就需要这么久，或应用很少提交位点，这是正常的。{tentative}]检查应用是否提交位点或确认消息，并通过线程转储和消费者日志，查找卡住或持续失败的监听器。@ 之后的数字是该消息的位点。要放弃该消息，请运行 `raftmq offset skip -g {group} TOPIC/BROKER/QUEUE@OFFSET`。"],
+    "消费者组 {group} 的进度已在 {queues} 停留 {stillMs}；{messages} 条消息在等待[；客户端：{clients}]",
+    "[若一条消息本就需要这么久，或应用很少提交位点，这是正常的。{tentative}]检查应用是否提交位点或确认消息，并通过线程转储和消费者日志，查找卡住或持续失败的监听器。若监听器始终不返回，请重启该消费者。@ 之后的数字是第一条未提交的消息。若日志表明该消息无法处理，可用 `raftmq offset skip -g {group} TOPIC/BROKER/QUEUE@OFFSET` 放弃它。"],
   "queue-hot": [
-    "消费者组 {group} 积压 {messages} 条消息，且该主题在此 Broker 组的大部分消息都在 {queue}[；客户端：{clients}]",
+    "消费者组 {group} 至少积压 {messages} 条消息，且该主题在此 Broker 组的大部分消息都在 {queue}[；客户端：{clients}]",
     "选择取值更分散的分片键。增加消费者对单个队列没有帮助。"],
   "consumer-lag": [
-    "消费者组 {group} 在 {topics} 上已积压一段时间，当前落后 {messages} 条消息[；客户端：{clients}]",
+    "消费者组 {group} 在 {topics} 上已积压一段时间，当前至少落后 {messages} 条消息[；客户端：{clients}]",
     "若它无法追上，请增加消费者或线程，或加快监听器的处理。`raftmq group describe {group}` 显示每个队列的情况。"],
   "messages-missed": [
     "{topics} 有 {messages} 条消息在消费者组 {group} 提交位点之前已被删除[；客户端：{clients}]",
