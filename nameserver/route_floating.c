@@ -32,10 +32,22 @@ static void start_wait(struct moving *moving, uint64_t now_ms)
     }
 }
 
+/* Whether this replica's offer of the address still counts. A holder that froze during a planned
+ * move announces that move again when it thaws, and must not end its successor's offer. */
+static bool still_offers(const struct address *holder, struct slice address)
+{
+    const struct moving *moving = &holder->broker->moving;
+    return slice_equals(name_slice(&holder->floating), address) ||
+           (slice_equals(name_slice(&moving->from), name_slice(&holder->text)) &&
+            slice_equals(name_slice(&moving->address), address));
+}
+
 void route_floating_register(struct route_table *table, struct address *holder,
                              const struct registration *registration, uint64_t now_ms)
 {
     struct moving *moving = &holder->broker->moving;
+    struct slice leaving = registration->floating_leaving;
+    leaving = still_offers(holder, leaving) ? leaving : slice_text("");
     if (registration->floating_address.size > 0) {
         assign(table, &moving->address, slice_text(""));
     } else if (holder->floating.size > 0) {
@@ -46,8 +58,7 @@ void route_floating_register(struct route_table *table, struct address *holder,
     // Release 0.6 states neither field, so any of its withdrawals may be planned.
     bool unstated = registration->floating_replicas == 0 &&
                     slice_equals(name_slice(&moving->from), name_slice(&holder->text));
-    take_out(table, holder->broker,
-             unstated ? name_slice(&moving->address) : registration->floating_leaving);
+    take_out(table, holder->broker, unstated ? name_slice(&moving->address) : leaving);
 }
 
 void route_floating_drop(const struct address *holder)

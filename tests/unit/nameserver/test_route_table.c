@@ -757,6 +757,20 @@ static void a_false_holder_does_not_take_the_address_out_of_the_routes(void **st
     route_table_free(table);
 }
 
+static void a_holder_that_froze_in_a_planned_move_spares_its_successors_offer(void **state)
+{
+    (void)state;
+    struct route_table *table = route_table_new();
+    offer(table, "n1:1", 0, 1, "");
+    offer(table, "n2:1", 2, 1, "x:1");
+    leave(table, "n2:1", 2, "x:1");
+    assert_true(sends_to(table, VIEW_STABLE, "n1:1"));
+    offer(table, "n3:1", 3, 1, "x:1");
+    leave(table, "n2:1", 2, "x:1"); // It has thawed.
+    assert_true(sends_to(table, VIEW_STABLE, "x:1"));
+    route_table_free(table);
+}
+
 static void a_nameserver_that_is_cut_off_with_the_holder_keeps_the_address(void **state)
 {
     (void)state;
@@ -841,6 +855,7 @@ int main(void)
         cmocka_unit_test(an_address_that_is_given_up_unplanned_waits_for_its_next_holder),
         cmocka_unit_test(a_withdrawal_by_release_0_6_counts_as_planned),
         cmocka_unit_test(a_false_holder_does_not_take_the_address_out_of_the_routes),
+        cmocka_unit_test(a_holder_that_froze_in_a_planned_move_spares_its_successors_offer),
         cmocka_unit_test(a_nameserver_that_is_cut_off_with_the_holder_keeps_the_address),
         cmocka_unit_test(a_floating_address_briefly_outlasts_a_holder_that_vanished),
         cmocka_unit_test(groups_that_fell_silent_together_lapse_together),
