@@ -18,6 +18,7 @@ enum {
     BURST_SIZE = 100,
     BURST_PAUSE_MS = 2,
     LOG_PERIOD_MS = 1000,
+    RETURN_POLLS = 60000 / CONNECTION_POLL_MS,
 };
 
 /* Another node that shares a broker group with this one. */
@@ -42,6 +43,7 @@ struct tickler {
     uv_timer_t poll;
     uv_timer_t step;
     uv_async_t stop;
+    uint64_t polls;
     struct node_set peer_ids;
     struct peer peers[NODE_ID_MAX + 1];
     /* Since the last line in the log. */
@@ -116,8 +118,13 @@ static void on_poll(uv_timer_t *timer)
     if (node_board_follow(tickler->board, &tickler->view)) {
         find_peers(tickler);
     }
+    // A peer that was away for a while has its metadata port again.
+    bool returns = ++tickler->polls % RETURN_POLLS == 0;
     NODE_SET_FOREACH(id, &tickler->peer_ids)
     {
+        if (returns && !tickler->peers[id].asked) {
+            tickler->peers[id].failures = 0;
+        }
         ask(tickler, id);
     }
 }
