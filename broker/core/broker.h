@@ -226,6 +226,7 @@ struct broker {
     uint64_t led_since_ms; /* Monotonic. */
     uint64_t expired_ms;   /* Monotonic time of the last look for silent clients. */
     uint64_t ticked_ms;
+    uint64_t nudge_until_ms; /* Monotonic; see consumer_nudges_begin(). */
     /* The floating IPv4 address at which this replica wants clients; 0: none. */
     uint32_t floating_address;
     uint32_t floating_leaving; /* Its former one, while clients are to leave that by plan. */

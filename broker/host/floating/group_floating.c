@@ -1,7 +1,9 @@
 #include "broker/host/floating/group_floating.h"
 
+#include "broker/core/channel/consumer_nudges.h"
 #include "broker/host/floating/floating_facts.h"
 #include "broker/host/group_internal.h"
+#include "broker/host/rules/connection_copy.h"
 #include "common/base/config.h"
 
 enum { LINK_FAILURES_MAX = 3, SILENCE_REMEMBERED_MS = 10000 };
@@ -68,6 +70,10 @@ void group_floating_tick(struct group_host *host, bool ready, uint64_t grace_ms,
                          ? floating_choose(settings, host->view, host->group, duties.offered)
                          : 0;
     announce(host, offer, duties.leaving | (standing->drained ? duties.offered : 0));
+    if ((duties.offered & ~host->floating.held) != 0) {
+        // Tickles go first: a Java client that meets the reset in a write can lose track of pulls.
+        consumer_nudges_begin(broker, (uint64_t)(TICKLE_ROUNDS - 1) * TICKLE_PAUSE_MS);
+    }
     floating_set lost = duties.yielded | (duties.gone & host->floating.held);
     if ((duties.closing | lost) != 0 || host->clients.paused) {
         group_clients_dismiss(host, duties.closing, lost);

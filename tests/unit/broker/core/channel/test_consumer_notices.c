@@ -199,6 +199,25 @@ static void a_new_leader_behind_a_stable_address_nudges_for_a_while(void **state
     harness_disconnect(behind);
 }
 
+static void a_follower_that_gets_a_floating_address_nudges_after_the_tickles(void **state)
+{
+    (void)state;
+    enum { TICKLES_MS = 1000 };
+    struct harness_pipe *own = harness_connect(stage.follower, 6000);
+    beat(own, 0, "T");
+    harness_exchange(stage.harness);
+    harness_advance(stage.harness, NUDGE_SPAN_MS);
+    (void)notices(own);
+    consumer_nudges_begin(&stage.follower->broker, TICKLES_MS);
+    harness_advance(stage.harness, TICKLES_MS - BROKER_TICK_MS);
+    assert_int_equal(notices(own), 0);
+    harness_advance(stage.harness, NUDGE_SPAN_MS);
+    assert_in_range(notices(own), 20, NUDGE_SPAN_MS / NUDGE_PERIOD_MS + 2);
+    harness_advance(stage.harness, NUDGE_SPAN_MS);
+    assert_int_equal(notices(own), 0);
+    harness_disconnect(own);
+}
+
 int main(void)
 {
 #define STAGED(test) cmocka_unit_test_setup_teardown(test, stage_open, stage_close)
@@ -211,6 +230,7 @@ int main(void)
         STAGED(another_subscription_is_news_from_old_members),
         STAGED(a_group_that_is_gone_has_nobody_to_tell),
         STAGED(a_new_leader_behind_a_stable_address_nudges_for_a_while),
+        STAGED(a_follower_that_gets_a_floating_address_nudges_after_the_tickles),
     };
     return cmocka_run_group_tests_name("consumer_notices", tests, NULL, NULL);
 }
