@@ -12,6 +12,7 @@ import itertools
 import math
 import sys
 import time
+from pathlib import Path
 
 from tests.integration import remoting
 from tests.testkit.cluster import NotInTime, wait_for
@@ -19,6 +20,8 @@ from tests.testkit.codes import Request
 from tests.testkit.hosts.network import Network
 from tests.testkit.scenarios.failover_clients import CONSUMERS, Application
 from tests.testkit.scenarios.failover_sites import SITES, START_SECONDS
+
+SEND_SECONDS = 3  # The clients' default timeout.
 
 
 @dataclasses.dataclass
@@ -167,6 +170,23 @@ class Run:
                        {each.name: each.audit(self._stored(each)) for each in self.applications})
 
 
+def explain_doubles(outcome, directory):
+    """Prints what the hosts logged while each such send was under way, before their logs go."""
+    def stamp(monotonic):
+        wall = monotonic + time.time() - time.monotonic()
+        return time.strftime("%FT%T", time.gmtime(wall)) + f"{wall % 1:.3f}"[1:]
+
+    for client, body in outcome.doubled():
+        history, (stream, number) = outcome.histories[client], body.split(":")
+        began = history.began[stream][int(number)]
+        ended = history.sent.get(body, began + SEND_SECONDS)
+        since, until = stamp(began - 1), stamp(ended + 1)
+        print(f"{client} stored {body} twice, from {stamp(began)} to {stamp(ended)}:", *sorted(
+            f"{line} ({log.stem})" for log in Path(directory).glob("*.log")
+            for line in log.read_text(errors="replace").splitlines() if since <= line <= until),
+            sep="\n  ", file=sys.stderr)
+
+
 def run(mode, kinds, count, clients=None, timeout=120, rest=0):
     """`count` faults of each kind on a site of SITES. The kind "restart" is a rolling restart.
     The cluster rests for `rest` seconds before the first fault, and after each but a kill."""
@@ -180,4 +200,6 @@ def run(mode, kinds, count, clients=None, timeout=120, rest=0):
         for number, kind in enumerate(plan):
             time.sleep(rest if not faults or faults[-1].kind != "kill" else 0)
             faults.append(current.fault(kind, number))
-        return current.finish(faults)
+        outcome = current.finish(faults)
+        explain_doubles(outcome, network.directory)
+        return outcome
