@@ -44,9 +44,9 @@
     X(QUEUE_UNCONSUMED, "queue-unconsumed", WARNING, "application",                                \
       "group {group} is connected, but no consumer has read {queues} for {stillMs}; backlog: "     \
       "{messages}[; clients: {clients}]",                                                          \
-      "[That is normal for a consumer that pauses between batches. {tentative}]Check that the "    \
-      "topic is readable, that all consumers use the same allocation strategy and nameservers, "   \
-      "and that none of them hangs.")                                                              \
+      "[That is normal for a consumer that pauses between batches, or waits for a departed "       \
+      "member's queue lock. {tentative}]Check that the topic is readable, that all consumers "     \
+      "use the same allocation strategy and nameservers, and that none of them hangs.")            \
     X(QUEUE_STUCK, "queue-stuck", WARNING, "application",                                          \
       "the progress of group {group} has stood at {queues} for {stillMs}; backlog: "               \
       "{messages}[; clients: {clients}]",                                                          \

@@ -65,6 +65,7 @@ struct progress_watch {
 
 /* Multiples of findingDelayMs. They are the times that a correct application may need. */
 enum {
+    TAKEOVER_DELAYS = 2, /* To outwait a departed member's queue lock, and then to rebalance. */
     LAG_DELAYS = 5,      /* To work off a backlog. */
     LISTENER_DELAYS = 5, /* To finish one message. */
     RESTART_DELAYS = 5,  /* To restart a service. */

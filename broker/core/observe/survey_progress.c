@@ -127,8 +127,8 @@ static enum observation_kind kind_of(const struct view *view, enum standstill st
         return delays >= (way == WAY_PULL ? HOURLY_DELAYS : LISTENER_DELAYS) ? OBSERVED_QUEUE_STUCK
                                                                              : OBSERVED_QUEUE_HELD;
     }
-    return way == WAY_PUSH || delays >= HOURLY_DELAYS ? OBSERVED_QUEUE_UNCONSUMED
-                                                      : OBSERVED_QUEUE_WAITING;
+    return delays >= (way == WAY_PUSH ? TAKEOVER_DELAYS : HOURLY_DELAYS) ? OBSERVED_QUEUE_UNCONSUMED
+                                                                         : OBSERVED_QUEUE_WAITING;
 }
 
 /* Returns the offset of the message that a consumer holds, or -1 if it is not known. */

@@ -28,7 +28,7 @@ export const APPLICATION_FINDINGS = {
     "用 `raftmq topic create {topic} --queues COUNT` 增加队列，或减少消费者。"],
   "queue-unconsumed": [
     "消费者组 {group} 在线，但已有 {stillMs} 无消费者读取 {queues}；{messages} 条消息在等待[；客户端：{clients}]",
-    "[对于在批次之间暂停的消费者，这是正常的。{tentative}]检查主题是否可读、所有消费者是否使用相同的分配策略和 NameServer，以及是否有消费者卡死。"],
+    "[对于在批次之间暂停，或在等待已离开成员的队列锁的消费者，这是正常的。{tentative}]检查主题是否可读、所有消费者是否使用相同的分配策略和 NameServer，以及是否有消费者卡死。"],
   "queue-stuck": [
     "消费者组 {group} 的进度已在 {queues} 停留 {stillMs}；{messages} 条消息在等待[；客户端：{clients}]",
     "[若一条消息本就需要这么久，或应用很少提交位点，这是正常的。{tentative}]检查应用是否提交位点或确认消息，并通过线程转储和消费者日志，查找卡住或持续失败的监听器。若监听器始终不返回，请重启该消费者。@ 之后的数字是第一条未提交的消息。若日志表明该消息无法处理，可用 `raftmq offset skip -g {group} TOPIC/BROKER/QUEUE@OFFSET` 放弃它。"],

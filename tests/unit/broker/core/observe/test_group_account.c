@@ -382,6 +382,21 @@ static void a_pause_is_a_mistake_only_after_an_hour(void **state)
     assert_true(observes("queue-unconsumed"));
 }
 
+static void a_push_consumer_may_have_to_outwait_a_lock_and_a_rebalance(void **state)
+{
+    (void)state;
+    crash();
+    struct harness_pipe *successor = harness_connect(harness_leader(harness), 6001);
+    for (unsigned second = 0; second < 130; second += STEP_S) {
+        beat(successor, "T");
+        run(STEP_S, 1);
+        assert_true(second > 90 || !observes("queue-unconsumed"));
+        assert_true(second != 90 || observes("queue-waiting"));
+    }
+    assert_true(observes("queue-unconsumed"));
+    harness_disconnect(successor);
+}
+
 static void an_absence_may_last_a_day_only_for_a_job_that_the_leader_has_seen_start(void **state)
 {
     (void)state;
@@ -471,6 +486,7 @@ int main(void)
         TEST(a_skip_is_no_progress_and_blames_no_message_that_was_not_pulled, PUSH),
         TEST(a_pause_is_a_mistake_only_after_an_hour, PULL),
         TEST(a_pause_is_a_mistake_only_after_an_hour, SIMPLE),
+        TEST(a_push_consumer_may_have_to_outwait_a_lock_and_a_rebalance, PUSH),
         TEST(a_service_is_missed_sooner_than_a_job, PUSH),
         TEST(an_absence_may_last_a_day_only_for_a_job_that_the_leader_has_seen_start, SIMPLE),
         TEST(a_topic_is_left_only_when_every_member_has_left_it, SIMPLE),
