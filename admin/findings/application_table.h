@@ -52,10 +52,11 @@
       "{messages}[; clients: {clients}]",                                                          \
       "[That is normal if a message takes so long, or the application commits rarely. "            \
       "{tentative}]Check that the application commits or acknowledges, and look for a listener "   \
-      "that hangs or keeps failing, with a thread dump and the consumer's log. Restart a "         \
-      "consumer whose listener never returns. The number after @ is the first message that is "    \
-      "not committed. If the log shows that this one cannot be processed, give it up with "        \
-      "`raftmq offset skip -g {group} TOPIC/BROKER/QUEUE@OFFSET`.")                                \
+      "that hangs or keeps failing, with a thread dump and the consumer's log. [A skip or reset "  \
+      "has not helped: restart the consumer, since its listener may still hang on an earlier "     \
+      "message. {afterSkip}]The number after @ is the first message that is not committed. If "    \
+      "the log shows that this one cannot be processed, give it up with `raftmq offset skip -g "   \
+      "{group} TOPIC/BROKER/QUEUE@OFFSET`.")                                                       \
     X(QUEUE_HOT, "queue-hot", NOTE, "application",                                                 \
       "group {group} is at least {messages} messages behind, and {queue} has most of the "         \
       "topic's messages in its broker group[; clients: {clients}]",                                \

@@ -107,7 +107,6 @@ struct machine_events broker_machine_events(struct broker *broker)
         .on_queue_grown = on_queue_grown,
         .on_topic_changed = on_topic_changed,
         .on_committed = outcomes_on_committed,
-        .on_reset = outcomes_on_reset,
         .on_acknowledged = outcomes_on_acknowledged,
         .on_lite_lost = lite_on_lost,
         .pack_entries = block_fetch_entries,

@@ -292,8 +292,6 @@ struct machine_events {
     /* A consumer's commit has raised an offset. `from` is negative if there was none. */
     void (*on_committed)(void *context, struct slice group, const struct queue *queue, int64_t from,
                          int64_t to);
-    /* An operator has reset an offset. */
-    void (*on_reset)(void *context, struct slice group, const struct queue *queue);
     /* Consumers have acknowledged so many messages of a topic, or committed them in its LMQs. */
     void (*on_acknowledged)(void *context, struct slice group, struct slice topic, uint64_t count);
     /* Another client owns a lite topic that this one wanted (lite_state.h). */

@@ -262,7 +262,7 @@
         "Removes the matching records that have not grown since. Returns the matching ones "       \
         "that remain, as LOSS_LIST does")                                                          \
     SERVED(SKIP_MESSAGE, 7264, LEADER, ACL_UPDATE, RESET, MESSAGES, 0, process_skip_message,       \
-        "`group`, `topic`, `queueId`, `offset`",                                                   \
+        "`group`, `topic`, `queueId`, `offset`, optional `again`",                                 \
         "[Skips that message](offsets.md#skip-one-message) if the group is at it. Returns "        \
         "`replayedMax` and `held`")                                                                \
     SERVED(SUMMARY, 7280, LEADER, ACL_GET | ACL_LIST, STORED, NOTHING, 0, process_summary,         \

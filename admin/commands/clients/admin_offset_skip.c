@@ -11,6 +11,7 @@
 
 struct skip_options {
     const char *group;
+    bool again;
 };
 
 struct place {
@@ -25,6 +26,8 @@ static const struct skip_options defaults = {0};
 static const struct cli_flag flags[] = {
     {'g', "group", CLI_TEXT, "NAME", "the consumer group", offsetof(struct skip_options, group), 0,
      0},
+    {'a', "again", CLI_SWITCH, NULL, "also if the group has not moved since the last skip or reset",
+     offsetof(struct skip_options, again), 0, 0},
     {0},
 };
 
@@ -47,9 +50,11 @@ static bool parse_place(const char *text, struct place *place)
            place->queue_id >= 0 && place->queue_id < QUEUES_PER_TOPIC_MAX;
 }
 
-static enum cli_exit skip_at(struct cli *cli, const struct broker_data *broker, const char *group,
-                             const struct place *place, const char *message)
+static enum cli_exit skip_at(struct cli *cli, const struct broker_data *broker,
+                             const struct skip_options *options, const struct place *place,
+                             const char *message)
 {
+    const char *group = options->group;
     struct draft request;
     struct cli_reply reply = {0};
     int64_t held = 0;
@@ -59,6 +64,7 @@ static enum cli_exit skip_at(struct cli *cli, const struct broker_data *broker, 
     draft_text(&request, "topic", name_slice(&place->topic));
     draft_number(&request, "queueId", place->queue_id);
     draft_number(&request, "offset", place->offset);
+    draft_flag(&request, "again", options->again);
     enum cli_exit code = call_leader(cli, broker, &request.command, &reply);
     if (code == CLI_OK &&
         (reply.unchecked || reply.command.code == RESPONSE_REQUEST_CODE_NOT_SUPPORTED)) {
@@ -99,7 +105,7 @@ static enum cli_exit run_skip(struct cli *cli, const void *opaque, char **argume
     fan_open_topic(cli, &fan, place.topic.text, place.broker.text);
     FAN_OUT(broker, &fan)
     {
-        fan_note(&fan, skip_at(cli, broker, options->group, &place, arguments[0]));
+        fan_note(&fan, skip_at(cli, broker, options, &place, arguments[0]));
     }
     enum cli_exit code = fan_end(&fan, FAN_NOT_CHANGED);
     fan_close(&fan);

@@ -9,6 +9,7 @@
 #include "broker/core/stats/first_match.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/pops.h"
+#include "broker/machine/consumers/queue_work.h"
 #include "common/base/min_max.h"
 #include "common/base/scoped.h"
 #include "common/remoting/body_heartbeat.h"
@@ -23,6 +24,7 @@ struct skip {
     struct name topic;
     int32_t queue_id;
     int64_t offset;
+    bool again;       /* Also if the group has not moved since the last skip. */
     uint64_t pop_ms;  /* Of its delivery; 0 if it is not popped. */
     int64_t held;     /* Other messages of the same ordered pop. */
     int64_t replayed; /* The most messages that may be consumed a second time. */
@@ -59,10 +61,14 @@ static enum status plan_reset(struct broker *broker, struct request *request,
                             offset > skip->offset ? "the group is already past that message"
                                                   : "the group has not reached that message");
     }
-    if (members != NULL && traffic_progress_find(&broker->traffic, group, queue).untouched) {
-        return request_fail(request, STATUS_STALE,
-                            "no consumer has pulled that message since the last skip or reset. If "
-                            "a listener hangs, restart that consumer; nothing was skipped");
+    // A listener that hangs on a skipped message makes the next one look poisoned.
+    const struct group_work work = group_work_find(broker->machine, group, queue->topic);
+    if (!skip->again && group_work_is_at_reset(&work, queue)) {
+        return request_fail(
+            request, STATUS_STALE,
+            "the group has not moved since the last skip or reset, so a listener may hang on an "
+            "earlier message. Restart that consumer. If this message fails too, use `raftmq offset "
+            "skip --again`; nothing was skipped");
     }
     struct machine_lock lock;
     bool in_order = machine_lock_find(broker->machine, group, topic, queue->id, &lock) &&
@@ -125,11 +131,6 @@ static void on_skipped(struct broker *broker, const struct waiter *waiter,
                                 : NULL);
         return;
     }
-    const struct queue *queue =
-        machine_queue_find(broker->machine, name_slice(&skip.topic), skip.queue_id);
-    if (queue != NULL && skip.pop_ms != 0) {
-        traffic_progress(&broker->traffic, name_slice(&skip.group), queue)->skips++;
-    }
     struct channel *owner = channels_find(&broker->channels, skip.to_tell);
     if (owner != NULL && owner->language == LANGUAGE_JAVA) {
         const struct queue_offset next = {.queue = {.topic = name_slice(&skip.topic),
@@ -174,7 +175,8 @@ enum status process_skip_message(struct broker *broker, struct request *request)
         command_text(command, "topic", TOPIC_NAME_DERIVED_MAX, &topic) != STATUS_OK ||
         command_i32(command, "queueId", true, &skip.queue_id) != STATUS_OK ||
         command_i64(command, "offset", true, &skip.offset) != STATUS_OK ||
-        !name_set(&skip.group, group) || !name_set(&skip.topic, topic)) {
+        command_bool(command, "again", &skip.again) != STATUS_OK || !name_set(&skip.group, group) ||
+        !name_set(&skip.topic, topic)) {
         return request_fail(request, STATUS_FIELD_MISSING,
                             "group, topic, queueId and offset are required");
     }

@@ -330,7 +330,6 @@ static void note_given(struct queue_progress *seen, const struct pull *pull, int
         seen->given_first = seen->given == 0 ? refs[0].queue_offset : seen->given_first;
         seen->given_end = refs[count - 1].queue_offset + 1;
         seen->given += count;
-        seen->untouched = false;
     }
     seen->pulled = end;
     seen->filtered = pull->filter != NULL && (pull->filter->sql != NULL || !pull->filter->tags.all);

@@ -93,12 +93,11 @@ static bool watch_offset(const struct look *look, struct pair_watch *pair,
          traffic_pull_offset(&look->broker->traffic, look->group, queue) >= work.offset)) {
         pair->skipped += work.offset - watch->offset;
     }
-    uint32_t skips = traffic_progress_find(&look->broker->traffic, look->group, queue).skips;
-    int64_t before = skips == watch->skips ? watch->passed : INT64_MAX;
-    watch->skips = skips;
+    int64_t before = watch->passed;
     watch->offset = work.offset;
     watch->passed = work.offset - (int64_t)work.popped;
-    return watch->passed > i64_max(before, 0);
+    return watch->passed > i64_max(before, 0) &&
+           !group_work_is_at_reset(&look->account.work, queue);
 }
 
 /* Whether a time is so soon after this replica began to lead that its cause may be older. */

@@ -25,7 +25,6 @@ struct queue_watch {
      * otherwise 0. */
     uint64_t unlocked_ms;
     uint32_t touches; /* The last result of queue_owner_touches(), to detect new activity. */
-    uint32_t skips;   /* Likewise, of struct queue_progress. */
     /* The consumer group took LAG_DELAYS times findingDelayMs or more to reach the previous
      * `mark`. */
     bool was_late;

@@ -140,10 +140,6 @@ static int64_t held_offset(const struct view *view, int32_t id)
     const struct queue_front *front = &view->pair->queues[id].front;
     int64_t offset = i64_max(front->offset, queue->offset_first);
     if (front->state == FRONT_QUEUED &&
-        traffic_progress_find(&broker->traffic, view->group, queue).untouched) {
-        return -1;
-    }
-    if (front->state == FRONT_QUEUED &&
         machine_lock_find(broker->machine, view->group, name_slice(&view->pair->topic), id,
                           &(struct machine_lock){0}) &&
         survey_spend(view->survey, SEARCH_STEPS + view->members->member_count)) {
@@ -173,17 +169,22 @@ static void survey_still(const struct view *view, enum standstill standstill)
     }
     struct host owners[QUEUES_SHOWN_MAX];
     size_t owner_count = 0;
+    bool at_reset = false;
     json_key(json, "queues");
     json_begin(json, '[');
     for (size_t i = 0; i < count; i++) {
         const struct channel *owner = standstill == STANDSTILL_HELD ? last_owner_of(view, shown[i])
                                                                     : owner_of(view, shown[i]);
         put_queue(view, shown[i], standstill == STANDSTILL_HELD ? held_offset(view, shown[i]) : -1);
+        at_reset |= group_work_is_at_reset(&view->account.work, &view->topic->queues[shown[i]]);
         if (owner != NULL) {
             owners[owner_count++] = owner->host;
         }
     }
     json_end(json, ']');
+    if (at_reset && standstill == STANDSTILL_HELD) {
+        json_member_text(json, "afterSkip", slice_text(""));
+    }
     json_member_int(json, "stillMs", (int64_t)still_ms);
     json_member_bool(json, "pops", view->account.way == WAY_POP);
     json_member_int(json, "messages", (int64_t)messages);

@@ -52,23 +52,11 @@ void outcomes_on_committed(void *context, struct slice group, const struct queue
         return;
     }
     struct queue_progress *seen = traffic_progress(&broker->traffic, group, queue);
-    seen->untouched = false;
     uint64_t given = take_given(seen, to);
     int64_t passed = i64_min(to, queue->offset_next) - i64_max(from, queue->offset_first);
     // What a filter has dropped is known only if the group has pulled here.
     bool skips = from < 0 || (seen->filtered && seen->pulled >= to);
     count_passed(broker, group, queue->topic, skips ? given : (uint64_t)i64_max(passed, 0));
-}
-
-void outcomes_on_reset(void *context, struct slice group, const struct queue *queue)
-{
-    struct broker *broker = context;
-    if (broker_leads(broker)) {
-        struct queue_progress *seen = traffic_progress(&broker->traffic, group, queue);
-        seen->given = 0;
-        seen->untouched = true;
-        seen->skips++;
-    }
 }
 
 static const struct topic *counted_topic(const struct broker *broker, struct slice name)

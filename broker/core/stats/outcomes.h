@@ -13,7 +13,6 @@ struct broker;
 /* These implement struct machine_events; `context` is the broker. */
 void outcomes_on_committed(void *context, struct slice group, const struct queue *queue,
                            int64_t from, int64_t to);
-void outcomes_on_reset(void *context, struct slice group, const struct queue *queue);
 void outcomes_on_acknowledged(void *context, struct slice group, struct slice topic,
                               uint64_t count);
 

@@ -45,10 +45,6 @@ struct queue_progress {
     int64_t given_first;
     int64_t given_end;
     bool filtered; /* The last pull had a filter. */
-    /* No consumer has pulled or finished a message since the offset was reset. A Java client does
-     * not pull an orderly queue again before its listener has returned. */
-    bool untouched;
-    uint32_t skips; /* Counts an operator's resets and skips, which are not the group's progress. */
     /* Queue 0 keeps these two for the whole topic. */
     enum attendance attendance;
     uint64_t sent_back; /* Messages that were sent back, and are not yet committed. */

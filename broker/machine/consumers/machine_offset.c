@@ -130,9 +130,6 @@ static enum status commit_apply(struct machine *machine, const struct operation 
         machine->events.on_committed(machine->events.context, commit->group, queue, former,
                                      state.offset);
     }
-    if (commit->reset && machine->events.on_reset != NULL) {
-        machine->events.on_reset(machine->events.context, commit->group, queue);
-    }
     if (verdict == OFFSET_MOVED) {
         STATE_RAISE(offset_reset, machine, commit->group, commit->topic, commit->queue_id);
         queue_report(machine, queue);

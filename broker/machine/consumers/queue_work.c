@@ -36,6 +36,13 @@ struct queue_work queue_work_of(const struct group_work *group, const struct que
     return work;
 }
 
+bool group_work_is_at_reset(const struct group_work *group, const struct queue *queue)
+{
+    const struct offset_state state = offset_row_state(group->row, queue);
+    return state.held ||
+           (state.reset.index != 0 && state.reset.to == queue_work_of(group, queue).offset);
+}
+
 uint64_t group_work_lag(const struct group_work *group, const struct topic *topic,
                         uint32_t queue_count)
 {

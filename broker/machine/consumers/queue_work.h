@@ -29,6 +29,9 @@ struct group_work group_work_of_row(const struct machine *machine, const struct 
 
 struct queue_work queue_work_of(const struct group_work *group, const struct queue *queue);
 
+/* Whether the group's offset is still where the last reset or skip put it. */
+bool group_work_is_at_reset(const struct group_work *group, const struct queue *queue);
+
 /* Counts the unread and popped messages in the topic's first `queue_count` queues. */
 uint64_t group_work_lag(const struct group_work *group, const struct topic *topic,
                         uint32_t queue_count);

@@ -2,7 +2,6 @@
 
 import json
 
-from tests.integration.remoting import pull
 from tests.testkit.clients.operations import call, heartbeat, pop
 from tests.testkit.clusters.web import commit_offset, send
 from tests.testkit.codes import Request, Response
@@ -51,7 +50,6 @@ def test_only_the_named_message_is_skipped(cluster):
             heartbeat(older, "pulls", "T", "rare", client="older", version=2)
         assert "its next one is @6" in skip("pulls", 3, expect=1)
         assert "not reached" in skip("pulls", 7, expect=1)
-        assert "restart that consumer" in skip("pulls", 6, expect=1)
-        pull(broker, "T", 0, 3, group="pulls", tags="rare")
-        skip("pulls", 6)
+        assert "Restart that consumer" in skip("pulls", 6, expect=1)
+        skip("pulls", 6, "--again")
         assert lag("pulls") == 1

@@ -9,7 +9,6 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { STEP_S = 5, MINUTE_S = 60, HELD_MAX = 1024, TEXT_SIZE = 256 };
 
@@ -331,45 +330,43 @@ static void a_reset_finishes_nothing(void **state)
     assert_int_equal(per_minute("finishRate"), 0);
 }
 
-static int32_t skip_message(int64_t offset)
+static int32_t skip_message(int64_t offset, const char *again)
 {
     harness_send(client, REQUEST_RAFTMQ_SKIP_MESSAGE, 1, 0, NO_BODY, "group", "G", "topic", "T",
-                 "queueId", "0", "offset", TEXT(offset), NULL);
+                 "queueId", "0", "offset", TEXT(offset), "again", again, NULL);
     return response_on(client).code;
 }
 
-/* The offset that the first observation names, or -1. */
-static long named_offset(const char *kind)
+static bool is_held_after_a_skip(void)
 {
     json_auto_t *report = ask(REQUEST_RAFTMQ_OBSERVATIONS);
     const json_t *first = json_array_get(json_object_get(report, "observations"), 0);
-    assert_string_equal(json_string_value(json_object_get(first, "kind")), kind);
-    const char *at =
-        strchr(json_string_value(json_array_get(json_object_get(first, "queues"), 0)), '@');
-    return at == NULL ? -1 : strtol(at + 1, NULL, 10);
+    assert_string_equal(json_string_value(json_object_get(first, "kind")), "queue-held");
+    return json_object_get(first, "afterSkip") != NULL;
 }
 
-static void a_skip_is_no_progress_and_blames_no_message_that_was_not_pulled(void **state)
+static void a_skip_is_no_progress_and_the_next_one_must_be_confirmed(void **state)
 {
     (void)state;
     consumer.speed = 0;
     run(2 * MINUTE_S, 1);
-    assert_int_equal(named_offset("queue-held"), 2);
-    assert_int_equal(skip_message(2), 0);
+    assert_false(is_held_after_a_skip());
+    assert_int_equal(skip_message(2, "false"), 0);
 
-    // A client whose orderly listener hangs commits the new offset, but pulls no more.
-    consumer.pauses = true;
+    // The client follows the skip and pulls again, but its listener still hangs.
     consumer.count = 0;
     consumer.pulled = 3;
     run(70, 1);
     assert_false(observes("catching-up"));
-    assert_int_equal(named_offset("queue-held"), -1);
-    assert_int_not_equal(skip_message(3), 0);
+    assert_true(is_held_after_a_skip());
+    assert_int_not_equal(skip_message(3, "false"), 0);
+    assert_int_equal(skip_message(3, "true"), 0);
 
-    consumer.pauses = false;
-    run(STEP_S, 1);
-    assert_int_equal(named_offset("queue-held"), 3);
-    assert_int_equal(skip_message(3), 0);
+    consumer.count = 0;
+    consumer.pulled = 4;
+    consumer.speed = 1;
+    run(3 * STEP_S, 0);
+    assert_int_equal(skip_message(consumer.committed, "false"), 0);
 }
 
 static void a_pause_is_a_mistake_only_after_an_hour(void **state)
@@ -483,7 +480,7 @@ int main(void)
         EACH_WAY(what_a_restart_delivers_again_has_not_failed),
         EACH_WAY(a_reset_finishes_nothing),
         EACH_WAY(a_crash_loop_is_told_from_a_frequent_job),
-        TEST(a_skip_is_no_progress_and_blames_no_message_that_was_not_pulled, PUSH),
+        TEST(a_skip_is_no_progress_and_the_next_one_must_be_confirmed, PUSH),
         TEST(a_pause_is_a_mistake_only_after_an_hour, PULL),
         TEST(a_pause_is_a_mistake_only_after_an_hour, SIMPLE),
         TEST(a_push_consumer_may_have_to_outwait_a_lock_and_a_rebalance, PUSH),
