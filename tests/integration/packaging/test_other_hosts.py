@@ -107,7 +107,7 @@ def test_the_open_cluster_has_fixed_ports_on_loopback(mac):
     mac.run("deploy/dev")
     [call] = mac.calls("docker", "run")
     assert {call[at + 1] for at, word in enumerate(call) if word == "-p"} == {
-        f"127.0.0.1:{port}:{port}" for port in (8080, 8081, 9876, 10911)}
+        "127.0.0.1:10915:8080", *(f"127.0.0.1:{port}:{port}" for port in (8081, 9876, 10911))}
 
 
 def test_libraft_is_fetched_once_and_not_installed(ubuntu):
