@@ -25,6 +25,8 @@
 #include <unistd.h>
 
 #define MOUNTED_CONFIG "/etc/raftmq/broker.conf"
+/* In the data directory, once it has been used with that file. */
+#define CONFIGURED_MARK "configured"
 
 enum {
     SLOW_START_MS = 30000,
@@ -55,6 +57,7 @@ struct dev {
     uint64_t topics_deadline_ms; /* Monotonic; 0 before the first attempt to create them. */
     bool start_failed;
     bool ready;
+    char mark[PATH_MAX + sizeof CONFIGURED_MARK]; /* The path of CONFIGURED_MARK. */
     int ready_mark;       /* A descriptor for deploy/docker/healthcheck to find, or -1. */
     sigset_t kill_signal; /* Asks for the death of the first broker group's leader. */
     bool kill_wanted;
@@ -394,12 +397,14 @@ static void print_ports(const struct dev *dev)
             "\n  nameserver  port %d\n  broker      port %d\n  gRPC        port %d\n  console     "
             "port %d\n\n"
             "Clients on the host are sent to the broker at %s.\n"
-            "This broker %s. It is not for production.\n"
+            "This broker %s. It is not for production.\n%s"
             "Ready. Point RocketMQ clients at the nameserver.\n",
             (int)dev->options->port, front[FRONT_BROKER].port, front[FRONT_GRPC].port,
             front[FRONT_CONSOLE].port, dev->published,
             dev->options->credentials != NULL ? "requires credentials"
-                                              : "is open to everyone who reaches these ports");
+                                              : "is open to everyone who reaches these ports",
+            dev->options->set_aside ? "It runs WITHOUT " MOUNTED_CONFIG "; see the errors above.\n"
+                                    : "");
 }
 
 static void inject_faults(struct dev *dev)
@@ -464,6 +469,10 @@ static enum cli_exit finish_start(struct dev *dev)
     if (dev->options->credentials != NULL) {
         fprintf(dev->cli->out, "Access control is on. Give the CLI --credentials %s\n",
                 dev->options->credentials);
+    }
+    if (dev->options->config != NULL && strcmp(dev->options->config, MOUNTED_CONFIG) == 0 &&
+        file_replace(dev->mark, slice_text("")) != STATUS_OK) {
+        return cli_fail(dev->cli, CLI_FAILED, "cannot write %s", dev->mark);
     }
     (dev->options->container ? print_ports : print_addresses)(dev);
     return CLI_OK;
@@ -541,7 +550,8 @@ static enum cli_exit run_cluster(struct dev *dev)
     return code;
 }
 
-/* Sets *start_failed if a server ended before the cluster was ready. */
+/* Sets *start_failed if a server ended before the cluster was ready, and the data has never been
+ * used with the mounted file. Without its settings, retention could delete what they had kept. */
 static enum cli_exit run_with(struct cli *cli, struct dev_options options, bool *start_failed)
 {
     struct dev dev = {.cli = cli, .options = &options, .ready_mark = -1};
@@ -553,12 +563,18 @@ static enum cli_exit run_with(struct cli *cli, struct dev_options options, bool 
     enum cli_exit code = valid ? CLI_FAILED : CLI_USAGE;
     int lock = valid && find_programs(&dev) && ports_free(&dev) ? open_data(&dev) : -1;
     if (lock >= 0) {
+        snprintf(dev.mark, sizeof dev.mark, "%s/" CONFIGURED_MARK, dev.data);
         code = dev_settings_apply(cli, config, dev.data, &options, &dev.client);
         code = code == CLI_OK ? run_cluster(&dev) : code;
         close(lock);
     }
     config_free(config);
-    *start_failed = dev.start_failed;
+    *start_failed = dev.start_failed && access(dev.mark, F_OK) != 0;
+    if (dev.start_failed && !*start_failed) {
+        cli_fail(cli, CLI_OK,
+                 "if " MOUNTED_CONFIG " has changed, correct it, or ignore it with -c /dev/null; "
+                 "existing data needs the brokerClusterName that it began with");
+    }
     return code;
 }
 
@@ -577,12 +593,15 @@ static enum cli_exit run_with_mounted(struct cli *cli, struct dev_options bare)
              "starting again WITHOUT " MOUNTED_CONFIG "; to require it, name it with -c");
     // Data keeps its names for good. With other ones, the corrected file would not fit it.
     struct config *config = dev_settings_read(MOUNTED_CONFIG);
+    bare.set_aside = true;
+    (void)dev_settings_publish(cli, config, &bare); // The first attempt has passed this check.
     struct dev_options named = bare;
     if (dev_settings_names(config, &named)) {
         code = run_with(cli, named, &start_failed);
     }
+    code = start_failed ? run_with(cli, bare, &start_failed) : code;
     config_free(config);
-    return start_failed ? run_with(cli, bare, &start_failed) : code;
+    return code;
 }
 
 static enum cli_exit run_dev(struct cli *cli, const void *options, char **arguments)

@@ -28,6 +28,7 @@ struct dev_options {
     const char *config;
     bool container;
     const char *publish; /* HOST, PORT, HOST:PORT or NULL. */
+    bool set_aside;      /* The broker could not start with the mounted file. */
     bool faults;
     int64_t seed; /* `seed`, `percent` and `kill_s` are -1 if their options were not given. */
     int64_t percent;

@@ -16,7 +16,11 @@ static enum cli_exit create_topic(struct cli *cli, const char *name, const char 
         code = route_find(cli, name, &route);
         route_close(&route);
     }
-    return code == CLI_OK ? code : cli_fail(cli, code, "cannot create the topic \"%s\"", name);
+    return code == CLI_OK ? code
+                          : cli_fail(cli, code,
+                                     "cannot create the topic \"%s\"; name each as NAME or "
+                                     "NAME:TYPE, without spaces",
+                                     name);
 }
 
 static enum cli_exit create_listed(struct cli *cli, const char *list)

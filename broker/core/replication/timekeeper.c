@@ -53,8 +53,9 @@ static void log_step(struct broker *broker, uint64_t step_ms)
     bool was_unconfirmed = machine_clock_unconfirmed(broker->machine);
     if (step_ms != 0 && (unconfirmed || was_unconfirmed)) {
         keeper->unlogged_ms += step_ms;
-        log_warn(broker->log, "the log's time steps forward, which does not count as age",
-                 "step_ms=%" PRIu64, step_ms);
+        log_at(broker->log, broker->log_clock.trusting ? LOG_INFO : LOG_WARN,
+               "the log's time steps forward, which does not count as age", "step_ms=%" PRIu64,
+               step_ms);
     }
     // Only disputed clocks are logged as a change for the worse. The log's time stays right when
     // clock reports cease, and a lone voter has nothing to compare with.

@@ -64,8 +64,8 @@ class Input(unittest.TestCase):
         self.start(*DEV)
         self.box.run("raftmq", "topic", "create", "T")
         self.box.run("raftmq", "message", "send", "T", "kept")
-        for line, said in (("brokerName=shop", "keeps its name"), ("brokerIP1=${IP}", "not a host"),
-                           ("brokerClusterName=Shop", "WITHOUT"), ("traceOn=yes", "WITHOUT")):
+        for line, said in (("brokerClusterName=Shop", "WITHOUT"), ("traceOn=yes", "WITHOUT"),
+                           ("brokerName=shop", "keeps its name"), ("brokerIP1=${IP}", "not a host")):
             self.mount(line)
             self.assertIn(said, self.start(*DEV))
             self.assertIn("kept", self.box.run("raftmq", "message", "tail", "T"))
@@ -87,10 +87,23 @@ class Input(unittest.TestCase):
         self.assertIn("open to everyone", self.start(*DEV, "-c", "/dev/null"))
 
     def test_a_mistake_in_the_file_does_not_give_the_data_other_names(self):
-        for value in "yes", "true", "yes":
-            self.mount("brokerClusterName=Shop", "brokerName=shop", f"traceOn={value}")
-            self.assertEqual("WITHOUT" in self.start(*DEV), value == "yes")
+        for value in "yes", "true":
+            self.mount("brokerClusterName=Shop", "brokerName=shop", "brokerIP1=box",
+                       f"traceOn={value}")
+            summary = self.start(*DEV).partition("Clients on the host")[2]
+            self.assertEqual("WITHOUT" in summary, value == "yes")
+            self.assertIn("box:10911", summary)
             self.assertIn("shop", self.box.run("raftmq", "topic", "create", "T"))
+
+    def test_a_later_mistake_does_not_shorten_the_retention(self):
+        self.mount("fileReservedTime=720")
+        self.start(*DEV)
+        self.dev.terminate()
+        self.dev.wait(60)
+        self.mount("fileReservedTime=720", "traceOn=yes")
+        done = self.box.attempt("timeout", "30", *DEV)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("-c /dev/null", done.stderr)
 
     def assert_secured(self, *options):
         output = self.start(*DEV, "-c/etc/raftmq/broker.conf", *options)
@@ -145,6 +158,7 @@ class Input(unittest.TestCase):
             broker.send(send_fields("T", 0, {"TIMER_DELAY_SEC": 3600}), b"due")
             clock.clock_offset_s = 0
             wait_for("the delayed message", lambda: list(read_queue(broker, "T", 0)))
+        self.assertNotIn("steps forward", self.box.log.read_text())
         self.assertNotIn("NTP", self.box.attempt("raftmq", "doctor").stdout)
 
     def test_healthy_means_that_the_declared_topics_are_usable(self):
