@@ -46,10 +46,22 @@ void conn_update_reading(struct conn *conn)
     }
 }
 
+/* Most of many connections are idle, and a buffer would be most of what they cost. */
+static void release_empty_buffers(struct conn *conn)
+{
+    if (!conn_may_keep_buffers(conn) && !conn->dispatching && conn->in.size == 0 &&
+        conn->encrypted.size == 0) {
+        buf_close(&conn->in);
+        buf_close(&conn->encrypted);
+        buf_close(&conn->scratch);
+    }
+}
+
 void conn_resume_input(struct conn *conn)
 {
     if (!conn->closing && !conn->reading) {
         receive(conn);
+        release_empty_buffers(conn);
     }
 }
 
@@ -68,6 +80,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
 {
     struct conn *conn = stream->data;
     if (conn->closing || size == 0) {
+        release_empty_buffers(conn);
         return;
     }
     if (size < 0) {
@@ -86,6 +99,8 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
     size_t size_max = conn_may_keep_buffers(conn) ? READ_SIZE_MAX : CONN_SMALL_SIZE;
     if (filled && to->size == 0 && to->capacity > 0 && to->capacity * 2 <= size_max) {
         buf_reserve(to, to->capacity * 2); // Busy: more frames with each read.
+    } else if (!filled) {
+        release_empty_buffers(conn);
     }
 }
 

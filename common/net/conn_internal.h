@@ -127,7 +127,7 @@ void conn_input_release(struct conn *conn);
 void conn_output_count(struct conn *conn);
 /* It holds some of an output budget that is running out. */
 bool conn_output_crowded(const struct conn *conn);
-/* Whether empty buffers may exceed CONN_SMALL_SIZE, which is faster for a few busy peers. */
+/* Whether it may keep empty buffers, which is faster for a few busy peers. */
 bool conn_may_keep_buffers(const struct conn *conn);
 /* While true, conn_check_budget() is due now and then. That may close the connection. */
 bool conn_holds_budget(const struct conn *conn);

@@ -72,7 +72,7 @@ static void on_turn(uv_idle_t *handle)
 static void empty(const struct conn *conn, struct buf *buf)
 {
     buf_clear(buf);
-    if (buf->capacity > (conn_may_keep_buffers(conn) ? OUT_KEEP_MAX : CONN_SMALL_SIZE)) {
+    if (buf->capacity > (conn_may_keep_buffers(conn) ? OUT_KEEP_MAX : 0)) {
         buf_close(buf);
     }
 }
