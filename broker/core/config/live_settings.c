@@ -233,11 +233,26 @@ static void put_meaning(const struct config_key *declared, const char *value, st
     }
 }
 
+/* The defaults of two bounds follow the host. `text` is storage for the result. */
+static const char *value_in_force(const struct settings *node, const char *name, const char *value,
+                                  char text[DECIMAL_SIZE_MAX + 1])
+{
+    bool connections = strcmp(name, "maxConnections") == 0;
+    if (!connections && strcmp(name, "maxHeldPulls") != 0) {
+        return value;
+    }
+    snprintf(text, DECIMAL_SIZE_MAX + 1, "%u",
+             connections ? node->connections_max : node->held_pulls_max);
+    return text;
+}
+
 static void put_object(void *context, const char *name, const char *value, const char *origin)
 {
     struct listing *listing = context;
     enum live_key key = live_key_find(slice_text(name));
     const char *source = config_origin_kind(origin);
+    char derived[DECIMAL_SIZE_MAX + 1];
+    value = value_in_force(listing->live->node, name, value, derived);
     if (key < LIVE_KEYS && live_is_set(listing->live, key)) {
         value = listing->live->values[key].text;
         source = live_source_name(listing->live->values[key].source);
