@@ -12,7 +12,8 @@
 #define BOUND_REMEDY                                                                               \
     "Look for an application that leaks them.[ Otherwise raise {setting} in the configuration "    \
     "file, and restart that server.][ Otherwise raise the open file limit (LimitNOFILE, ulimit "   \
-    "-n), and restart that server.{files}][ No setting raises this bound: remove what is unused, " \
+    "-n), and restart that server.{files}][ Otherwise give that node more memory, and restart "    \
+    "it.{memory}][ No setting raises this bound: remove what is unused, "                          \
     "or divide the topics among more broker groups or clusters.{fixed}]"
 
 #define CLUSTER_FINDINGS(X)                                                                        \

@@ -15,9 +15,10 @@ static void add(json_t *findings, const char *server, const char *name, json_t *
                 json_t *evidence)
 {
     bool files = strcmp(name, bound_name(BOUND_DESCRIPTORS)) == 0;
-    bool fixed = !files && json_member_word(row, "setting")[0] == '\0';
-    json_object_update_new(
-        evidence, json_pack("{s:s, s:b, s:b}", "bound", name, "files", files, "fixed", fixed));
+    bool memory = strcmp(name, bound_name(BOUND_CONNECTION_BYTES)) == 0;
+    bool fixed = !files && !memory && json_member_word(row, "setting")[0] == '\0';
+    json_object_update_new(evidence, json_pack("{s:s, s:b, s:b, s:b}", "bound", name, "files",
+                                               files, "memory", memory, "fixed", fixed));
     json_object_update_missing(evidence, row);
     struct buf subject = {0};
     buf_printf(&subject, "%s of %s", name, server);

@@ -211,6 +211,12 @@ static void port_run_job(void *context, struct job *job)
     ASSERT(uv_queue_work(&work->service->loop, &work->request, on_work, after_work) == 0);
 }
 
+static void count_bytes(struct node_board *board, struct connection *connection, bool encrypted)
+{
+    connection_bytes_set(&node_board_signals(board)->connection_bytes, &connection->bytes,
+                         connection_bytes_of(encrypted) + CONNECTION_BYTES_GRPC);
+}
+
 static void on_bytes(struct conn *conn, struct slice bytes)
 {
     struct connection *connection = conn_context(conn);
@@ -223,6 +229,7 @@ static void on_bytes(struct conn *conn, struct slice bytes)
         conn_reset(conn, STATUS_CONNECTION_LOST);
         return;
     }
+    count_bytes(board, connection, conn_encrypted(conn));
     http2_receive(connection, bytes);
 }
 
@@ -239,6 +246,8 @@ static void on_close(struct conn *conn, enum status why)
         }
         node_connections_remove(node_board_signals(service->board)->connections,
                                 connection->ticket);
+        connection_bytes_set(&node_board_signals(service->board)->connection_bytes,
+                             &connection->bytes, 0);
         service->connection_count--;
         descriptor_return_client();
         http2_close(connection);
@@ -265,10 +274,13 @@ static void on_pending(struct listener *listener)
     if (conn_accept((uv_stream_t *)&listener->tcp, &options, &conn) != STATUS_OK) {
         return;
     }
-    if (service->connection_count < settings->connections_max && descriptor_take_client()) {
+    bool fits = connection_bytes_admit(&node_board_signals(service->board)->connection_bytes,
+                                       settings->memory_size);
+    if (fits && service->connection_count < settings->connections_max && descriptor_take_client()) {
         service->connection_count++;
         struct connection *connection = http2_open(&service->gateway, conn, conn_peer(conn));
         conn_set_context(conn, connection);
+        count_bytes(service->board, connection, options.tls != NULL);
         if (settings->floating.count > 0) {
             conn_end_inherited_pause(conn);
             const struct host own = {.address = conn_dialed_address(conn), .port = listener->port};
@@ -281,8 +293,9 @@ static void on_pending(struct listener *listener)
     conn_close(conn, STATUS_LIMIT);
     if (uv_now(&service->loop) >= service->rejection_log_ms) {
         service->rejection_log_ms = uv_now(&service->loop) + REJECTION_LOG_PERIOD_MS;
-        log_warn(&service->log, "rejecting gRPC connections",
-                 "open=%zu; raise maxConnections or RLIMIT_NOFILE", service->connection_count);
+        log_warn(&service->log, "rejecting gRPC connections", "open=%zu; raise %s",
+                 service->connection_count,
+                 fits ? "maxConnections or RLIMIT_NOFILE" : "the memory limit");
     }
 }
 

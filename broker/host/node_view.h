@@ -5,6 +5,7 @@
 #define BROKER_HOST_NODE_VIEW_H
 
 #include "broker/host/clients/node_connections.h"
+#include "broker/host/rules/connection_bytes.h"
 #include "broker/host/rules/floating_signals.h"
 #include "broker/host/rules/replica_plan.h"
 #include "broker/host/storage/run_history.h"
@@ -43,6 +44,7 @@ struct node_signals {
     _Atomic uint64_t grpc_connections;
     _Atomic uint64_t grpc_topics;
     _Atomic uint64_t grpc_topics_max;
+    struct connection_bytes connection_bytes;
     _Atomic uint64_t https_expiry_ms; /* See http_options.expiry_ms. */
     struct floating_signals floating;
     struct node_connections *connections; /* Owned by the board. */

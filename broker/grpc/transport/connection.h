@@ -28,6 +28,7 @@ struct connection {
     /* When to send the final GOAWAY after http2_dismiss(); 0 if the connection was not
      * dismissed. */
     uint64_t go_away_ms;
+    uint32_t bytes;      /* Its part of the node's connection_bytes. */
     uint32_t ticket;     /* From node_connections_add(). */
     floating_set dialed; /* The floating address that the client dialed, if any. */
     bool leaving;        /* That address is about to move, so no call may take messages. */

@@ -24,14 +24,26 @@ struct client_conn {
     struct channel *channel;
     floating_set dialed;       /* The floating address that its client dialed, if any. */
     connection_ticket ticket;  /* In the node's list of such connections. */
+    uint32_t bytes;            /* Its part of the node's connection_bytes. */
     struct heap_node ordinary; /* Unlinked in a reserved place. */
     size_t *application_count; /* The one of host->clients that it counts in; NULL: none. */
 };
 
+static bool has_memory(const struct group_host *host)
+{
+    return connection_bytes_admit(&host->signals->connection_bytes, host->settings->memory_size);
+}
+
+static void count_bytes(struct client_conn *client, uint32_t size)
+{
+    connection_bytes_set(&client->host->signals->connection_bytes, &client->bytes, size);
+}
+
 static void log_full(struct group_host *host)
 {
     struct group_clients *clients = &host->clients;
-    bool descriptors = clients->ordinary.count < host->settings->connections_max;
+    bool memory = !has_memory(host);
+    bool descriptors = !memory && clients->ordinary.count < host->settings->connections_max;
     clients->rejected += descriptors;
     if (uv_now(&host->loop) < clients->rejection_log_due_ms) {
         return;
@@ -43,6 +55,9 @@ static void log_full(struct group_host *host)
                  "node_limit=%llu rejected=%llu; raise RLIMIT_NOFILE (LimitNOFILE in systemd)",
                  (unsigned long long)descriptor_budget().clients,
                  (unsigned long long)clients->rejected);
+    } else if (memory) {
+        log_warn(&host->log, "too many connections, admitting only nodes and administrators",
+                 "they take the memory that they may; look for a client that does not close");
     } else {
         log_warn(&host->log, "too many connections, admitting only nodes and administrators",
                  "limit=%u; raise maxConnections or look for a client that does not close",
@@ -105,6 +120,7 @@ static void on_conn_command(struct conn *conn, const struct command *command, st
     uint64_t failed_logins = channel->failed_logins;
     channel->has_cluster_key =
         channel->has_cluster_key || (!channel->from_gateway && conn_has_cluster_key(conn));
+    count_bytes(client, connection_bytes_of(conn_encrypted(conn)));
     note_application(client, command);
     broker_on_command(&client->host->broker, channel, command);
     conn_set_trusted(conn, channel->has_cluster_key || channel->member_id != 0);
@@ -216,6 +232,7 @@ static void on_conn_close(struct conn *conn, enum status why)
         --*client->application_count;
     }
     descriptor_return_client();
+    count_bytes(client, 0);
     broker_channel_close(&host->broker, client->channel);
     list_remove(&client->link);
     list_remove(&client->of_member);
@@ -242,8 +259,8 @@ void group_on_pending(struct listener *listener)
     static const struct conn_events events = {on_conn_command, on_conn_close};
     struct group_host *host = listener->context;
     struct group_clients *clients = &host->clients;
-    bool ordinary =
-        clients->ordinary.count < host->settings->connections_max && descriptor_take_client();
+    bool ordinary = clients->ordinary.count < host->settings->connections_max && has_memory(host) &&
+                    descriptor_take_client();
     struct conn_gate *gate = host->settings->security.authentication ? &host->access.gate : NULL;
     if (!ordinary) {
         log_full(host);
@@ -273,6 +290,7 @@ void group_on_pending(struct listener *listener)
         return;
     }
     host->clients.count++;
+    count_bytes(client, connection_bytes_of(options.tls != NULL));
     client->channel = broker_channel_open(&host->broker, conn, conn_peer(conn));
     client->conn = conn;
     if (host->settings->floating.count > 0) {

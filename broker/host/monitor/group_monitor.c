@@ -111,6 +111,10 @@ static struct bounds measure_bounds(const struct group_host *host)
     bounds.of[BOUND_CONNECTIONS] =
         (struct bound_use){host->clients.ordinary.count, host->settings->connections_max};
     const struct node_signals *signals = host->signals;
+    if (signals != NULL) {
+        bounds.of[BOUND_CONNECTION_BYTES] =
+            connection_bytes_use(&signals->connection_bytes, host->settings->memory_size);
+    }
     if (signals != NULL && signals->grpc_topics_max > 0) {
         bounds.of[BOUND_GRPC_CONNECTIONS] =
             (struct bound_use){signals->grpc_connections, host->settings->connections_max};

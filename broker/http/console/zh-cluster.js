@@ -70,10 +70,10 @@ export const CLUSTER_FINDINGS = {
     "提高打开文件数上限（LimitNOFILE、ulimit -n）或降低 maxConnections，然后重启节点。"],
   "bound-near": [
     "[节点 {node} ][（{groups}）][NameServer {address} ]的 {bound} 接近上限 {limit}[（{setting}）]，当前为 {used}[；用量最大的是 {biggestUser}，约 {biggestUse}]",
-    "检查是否有应用泄漏了这些资源。[否则请在配置文件中提高 {setting}，然后重启该服务。][否则请提高打开文件数上限（LimitNOFILE、ulimit -n），然后重启该服务。{files}][此上限无法通过配置提高：请删除不再使用的部分，或将 Topic 分散到更多 Broker 组或集群。{fixed}]"],
+    "检查是否有应用泄漏了这些资源。[否则请在配置文件中提高 {setting}，然后重启该服务。][否则请提高打开文件数上限（LimitNOFILE、ulimit -n），然后重启该服务。{files}][否则请为该节点增加内存，然后重启它。{memory}][此上限无法通过配置提高：请删除不再使用的部分，或将 Topic 分散到更多 Broker 组或集群。{fixed}]"],
   "bound-reached": [
     "[节点 {node} ][（{groups}）][NameServer {address} ]的 {bound} 已达到上限 {limit}[（{setting}）]，当前为 {used}[；用量最大的是 {biggestUser}，约 {biggestUse}]",
-    "检查是否有应用泄漏了这些资源。[否则请在配置文件中提高 {setting}，然后重启该服务。][否则请提高打开文件数上限（LimitNOFILE、ulimit -n），然后重启该服务。{files}][此上限无法通过配置提高：请删除不再使用的部分，或将 Topic 分散到更多 Broker 组或集群。{fixed}]"],
+    "检查是否有应用泄漏了这些资源。[否则请在配置文件中提高 {setting}，然后重启该服务。][否则请提高打开文件数上限（LimitNOFILE、ulimit -n），然后重启该服务。{files}][否则请为该节点增加内存，然后重启它。{memory}][此上限无法通过配置提高：请删除不再使用的部分，或将 Topic 分散到更多 Broker 组或集群。{fixed}]"],
   "no-leader": [
     "{groups} 没有 Leader，无法为客户端提供服务",
     "如果持续时间超过一次选举，请启动多数节点并查看其日志。"],

@@ -13,6 +13,7 @@
 #define BOUND_TABLE(X)                                                                             \
     X(CONNECTIONS, "connections", "maxConnections")                                                \
     X(DESCRIPTORS, "descriptors", "")                                                              \
+    X(CONNECTION_BYTES, "connection-bytes", "")                                                    \
     X(HELD_PULLS, "held-pulls", "maxHeldPulls")                                                    \
     X(HELD_POPS, "held-pops", "maxHeldPulls")                                                      \
     X(HELD_LITE_POLLS, "held-lite-polls", "maxHeldPulls")                                          \

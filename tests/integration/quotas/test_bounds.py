@@ -1,8 +1,11 @@
 """A server at one of its bounds tells the operator, and stays within the operator's reach."""
 
 import contextlib
+import resource
 import socket
 import unittest
+
+import pytest
 
 from tests.integration.ports import port_run
 from tests.integration.remoting import Connection, encode
@@ -10,6 +13,8 @@ from tests.testkit.cli.findings import expect_finding
 from tests.testkit.cli.remedies import wait_gone
 from tests.testkit.cluster import Cluster, wait_for
 from tests.testkit.codes import Request
+from tests.testkit.hosts.network import require
+from tests.testkit.sizes import MIB
 
 GROUP = "broker-a"
 LEAKER = "127.0.0.9"
@@ -85,3 +90,41 @@ class Bounds(unittest.TestCase):
             self.expect_reached(f"the biggest user is {LEAKER}")
         wait_for("the metric", lambda: 'bound="nameserver-connections"} 200'
                  in cluster.http(0, "/metrics").text)
+
+
+def limited_to(memory):
+    """A launcher under which a node believes that its cgroup has so many bytes."""
+    require("unshare")
+    return ("unshare", "--mount", "sh", "-ec",
+            f'mount -t tmpfs none /sys/fs/cgroup; echo {memory} >/sys/fs/cgroup/memory.max;'
+            ' echo 0::/ >/sys/fs/cgroup/own; mount --bind /sys/fs/cgroup/own /proc/$$/cgroup;'
+            ' exec "$@"', "sh")
+
+
+@pytest.mark.parametrize("protocol", ["remoting", "grpc"])
+def test_a_leak_is_reported_and_rejected_before_it_takes_the_memory(start_cluster, protocol):
+    cluster = start_cluster(nodes=1, groups=1, grpc=True, launcher=limited_to(64 * MIB))
+    cluster.create_topic("T")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    port = (cluster.node_settings[1]["grpcServerPort"] if protocol == "grpc"
+            else int(cluster.address(1, GROUP).split(":")[1]))
+
+    def use():
+        return cluster.status(1, GROUP)["bounds"]["connection-bytes"]
+
+    with contextlib.ExitStack() as leaked:
+        for _ in range(2000):
+            leaked.enter_context(socket.create_connection(("127.0.0.1", port), 30))
+        expect_finding(cluster, "bound-reached", says="more memory")
+        wait_for("the rejections", lambda: use()["used"] < use()["limit"] + MIB // 4)
+    wait_gone(cluster.cli, "bound-reached")
+    wait_for("the memory's return", lambda: use()["used"] < MIB // 4)
+    cluster.cli("message", "send", "T", "x")
+
+
+def test_config_get_shows_the_bounds_that_follow_the_memory(start_cluster):
+    cluster = start_cluster(nodes=1, groups=1, launcher=limited_to(1024 * MIB))
+    bounds = cluster.status(1, GROUP)["bounds"]
+    for key, value in (("maxConnections", bounds["connections"]["limit"]),
+                       ("maxHeldPulls", 1024 * MIB // 4 // 1000)):
+        assert f" {value} " in cluster.cli("config", "get", key)

@@ -58,6 +58,7 @@ static void the_remedy_fits_the_bound(void **state)
     (void)state;
     expect_text(judge(BOUND_HELD_POPS, LIMIT), "remedy", "raise maxHeldPulls");
     expect_text(judge(BOUND_DESCRIPTORS, LIMIT), "remedy", "LimitNOFILE");
+    expect_text(judge(BOUND_CONNECTION_BYTES, LIMIT), "remedy", "more memory");
     expect_text(judge(BOUND_TOPICS, LIMIT), "remedy", "No setting raises");
 }
 
