@@ -65,7 +65,8 @@ class Input(unittest.TestCase):
         self.box.run("raftmq", "topic", "create", "T")
         self.box.run("raftmq", "message", "send", "T", "kept")
         for line, said in (("brokerClusterName=Shop", "WITHOUT"), ("traceOn=yes", "WITHOUT"),
-                           ("brokerName=shop", "keeps its name"), ("brokerIP1=${IP}", "not a host")):
+                           ("brokerName=shop", "keeps its name"),
+                           ("brokerIP1=${IP}", "not a host")):
             self.mount(line)
             self.assertIn(said, self.start(*DEV))
             self.assertIn("kept", self.box.run("raftmq", "message", "tail", "T"))
