@@ -160,7 +160,8 @@ class Typing(unittest.TestCase):
 
     def type_all(self, stage):
         for command in STAGES[stage]:
-            self.type(command)
+            # The example of a reset has just put the group at the message to skip.
+            self.type(command, "--again" if command == "offset skip" else "")
 
     def serve(self, command, added, ready):
         """The same for one that runs until it is told to stop."""
