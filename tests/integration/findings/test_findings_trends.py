@@ -14,12 +14,12 @@ from tests.testkit.clusters import released
 from tests.testkit.sizes import GIB, MIB
 
 
-def expect(cluster, *codes, says="", find=of_status):
-    """Until these are the only findings of their kind."""
+def expect(cluster, *codes, says="", find=of_status, beside=()):
+    """Until these are the only findings of their kind, and `beside` the only others."""
     wait_for(f"only {codes}", lambda: list(codes) == [
         row["code"] for row in find(cluster.cli)
         if row["check"] in ("restarts", "growth", "upgrade")], 60)
-    return wait_findings(lambda: find(cluster.cli), *codes, says=says)
+    return wait_findings(lambda: find(cluster.cli), *codes, *beside, says=says)
 
 
 def restart(cluster, node, end, times=1):
@@ -47,16 +47,18 @@ class Trends(unittest.TestCase):
         restart(cluster, 1, cluster.kill, 2)
         found = expect(cluster, "node-crashing", says="has crashed or been killed 3 times")
         self.assertEqual(found["status"], "problem")
+        skew = ["clock-skew"]  # A lone voter doubts its clock's step for minutes.
         let_pass(cluster, 10)
         wait_gone(cluster.cli, "node-crashing")
-        expect(cluster, "node-restarting", says="4 times within 1d, 3 of them after a crash")
+        expect(cluster, "node-restarting", says="4 times within 1d, 3 of them after a crash",
+               beside=skew)
         let_pass(cluster, 24 * 60)
         wait_gone(cluster.cli, "node-restarting")
-        expect(cluster)
+        expect(cluster, beside=skew)
         restart(cluster, 1, cluster.stop, 6)
         expect(cluster, "node-restarting", says="each time after a stop")
         let_pass(cluster, 60)
-        expect(cluster)
+        expect(cluster, beside=skew)
 
     def test_a_node_starts_without_its_data(self):
         cluster = self.start(Cluster(secured=True, disk_faults=True))
