@@ -399,6 +399,14 @@ void replica_ask_again(struct cli *cli, json_t *row)
     json_decref(fresh);
 }
 
+bool replica_responds(struct cli *cli, const json_t *row)
+{
+    json_auto_t *trouble = json_object();
+    const char *health = NULL;
+    json_decref(replica_status(cli, json_member_word(row, "address"), &health, trouble));
+    return health_parse(health) != HEALTH_UNREACHABLE;
+}
+
 const json_t *replica_report(const json_t *row)
 {
     const json_t *status = json_object_get(row, "status");

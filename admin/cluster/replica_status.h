@@ -27,6 +27,9 @@ json_t *group_status_at(struct cli *cli, const char *name, const json_t *sibling
 /* Renews the "status" of a row, if its replica still responds. */
 void replica_ask_again(struct cli *cli, json_t *row);
 
+/* Asks the replica of a row again, and leaves the row as it is. Any response counts. */
+bool replica_responds(struct cli *cli, const json_t *row);
+
 /* The "status" or the "starting" of a row, borrowed; NULL if it has neither. */
 const json_t *replica_report(const json_t *row);
 

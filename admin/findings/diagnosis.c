@@ -20,8 +20,11 @@
 #include "admin/findings/of_storage.h"
 #include "admin/findings/older_verdicts.h"
 #include "admin/format/output.h"
+#include "common/base/clock.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+
+#include <unistd.h>
 
 enum {
     /* How long the diagnosis waits for a nameserver, except in scope DIAGNOSE_HOSTS. */
@@ -29,6 +32,9 @@ enum {
     /* The most addresses of a nameserver's recent callers to try. Each may be long gone, and cost a
      * timeout. */
     CALLERS_TRIED = 6,
+    /* A stopping replica stays a member for up to 2 s after it has closed its client port. */
+    RESTART_MS = 2500,
+    RESTART_POLL_MS = 100,
 };
 
 json_t *diagnosis_survey_node(struct cli *cli, const char *address, struct node_trouble *trouble)
@@ -86,17 +92,30 @@ static void survey_unlisted(struct cli *cli, json_t *seen)
     }
 }
 
-/* Asks the peers again if they claim to hear a replica that does not respond. A host that froze a
- * moment ago still seemed alive to peers that were asked before its timeout. */
+static void ask_peers_again(struct cli *cli, const struct sighting *silent)
+{
+    for (size_t i = 0; i < json_array_size(silent->rows) && replica_is_heard(silent); i++) {
+        json_t *peer = json_array_get(silent->rows, i);
+        if (json_object_get(peer, "status") != NULL) {
+            replica_ask_again(cli, peer);
+        }
+    }
+}
+
+/* Peers may hear a replica that does not respond because it has just frozen, or because it is
+ * stopping or starting. Asks both sides again, so that only a lasting difference is reported. */
 static void confirm_hearsay(struct cli *cli, json_t *seen)
 {
+    uint64_t deadline_ms = clock_monotonic_ms(clock_system()) + RESTART_MS;
     SIGHTING_FOREACH(at, seen)
     {
-        for (size_t i = 0; i < json_array_size(at.rows) && replica_is_heard(&at); i++) {
-            json_t *peer = json_array_get(at.rows, i);
-            if (json_object_get(peer, "status") != NULL) {
-                replica_ask_again(cli, peer);
+        ask_peers_again(cli, &at);
+        while (replica_may_be_restarting(&at) && clock_monotonic_ms(clock_system()) < deadline_ms) {
+            usleep(RESTART_POLL_MS * 1000);
+            if (replica_responds(cli, at.row)) {
+                json_object_set_new((json_t *)at.row, "returned", json_true());
             }
+            ask_peers_again(cli, &at);
         }
     }
 }

@@ -37,12 +37,26 @@ static struct hearsay ask_peers(const struct sighting *silent)
                           json_integer_value(ago) < HEARD_MS;
         }
     }
+    said.heard &= json_object_get(silent->row, "returned") == NULL;
     return said;
 }
 
 bool replica_is_heard(const struct sighting *silent)
 {
     return silent->report == NULL && ask_peers(silent).heard;
+}
+
+/* Only a failed or lost connection suggests that the replica has stopped. */
+static bool was_closed(const struct sighting *silent)
+{
+    const char *kind = json_member_word(silent->row, "errorKind");
+    return strcmp(kind, "unconnected") == 0 || strcmp(kind, "dropped") == 0;
+}
+
+bool replica_may_be_restarting(const struct sighting *silent)
+{
+    return replica_is_heard(silent) && was_closed(silent) &&
+           !handshake_was_rejected(json_member_word(silent->row, "error"));
 }
 
 /* Compares the host too, because separately configured clusters can share nameservers and node
@@ -134,9 +148,7 @@ static void judge_silence(const struct sighting *at, json_t *findings)
         return;
     }
     struct hearsay said = ask_peers(at);
-    // Only a failed or lost connection suggests that the replica has stopped.
-    const char *kind = json_member_word(at->row, "errorKind");
-    bool closed = strcmp(kind, "unconnected") == 0 || strcmp(kind, "dropped") == 0;
+    bool closed = was_closed(at);
     if (at->node == 0) {
         finding_add(findings, FINDING_ROUTE_UNREACHABLE, at->name, with_error(addressed(at), at));
     } else if (said.resyncing) {

@@ -6,8 +6,12 @@
 #include "admin/findings/survey.h"
 
 /* Returns true if a peer of this silent replica reported a link to it, and had just heard from
- * it. */
+ * it. Their word does not count once its row says that it has "returned". */
 bool replica_is_heard(const struct sighting *silent);
+
+/* Returns true if a replica that its peers hear did not take, or closed, this machine's connection.
+ */
+bool replica_may_be_restarting(const struct sighting *silent);
 
 void node_findings(const json_t *groups, json_t *findings);
 

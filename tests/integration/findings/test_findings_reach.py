@@ -85,6 +85,7 @@ class Observer(Site):
         self.names_do_not_resolve()
         self.ports_are_closed()
         self.only_a_follower_is_in_reach()
+        self.a_port_is_closed_for_a_moment()
 
     def offset_ids_hold_the_hosts_addresses(self) -> None:
         sent = self.cli("message", "send", "T", "x", "-ojson")
@@ -118,6 +119,16 @@ class Observer(Site):
         self.assertEqual({row["severity"] for row in of_status(self.cli)}, {"problem"})
         self.set_names(self.operator)
         expect_finding(self)
+
+    def a_port_is_closed_for_a_moment(self) -> None:
+        """As when a node restarts: its peers hear it while it refuses a client."""
+        self.operator.run("nft", "table inet test { chain output { type filter hook output "
+                          f"priority 0; ip daddr {self.hosts[2].address} tcp dport 10911 "
+                          "tcp flags syn numgen inc mod 1000 < 2 reject with tcp reset; }; }")
+        codes = {row["code"] for row in of_status(self.cli)}
+        self.assertIn("replica-closed", codes)
+        self.assertNotIn("address-unreachable", codes)
+        self.stop_dropping(self.operator)
 
     @pytest.mark.long
     def test_its_packets_are_dropped(self) -> None:
