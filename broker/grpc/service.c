@@ -275,7 +275,7 @@ static void on_pending(struct listener *listener)
         return;
     }
     bool fits = connection_bytes_admit(&node_board_signals(service->board)->connection_bytes,
-                                       settings->memory_size);
+                                       settings->connection_bytes_max);
     if (fits && service->connection_count < settings->connections_max && descriptor_take_client()) {
         service->connection_count++;
         struct connection *connection = http2_open(&service->gateway, conn, conn_peer(conn));

@@ -265,6 +265,8 @@ void settings_fit_host(struct settings *settings, uint64_t memory, uint64_t desc
     settings->memory_size = memory;
     if (!config_is_set(settings->config, "maxConnections")) {
         settings->connections_max = capacity_connections(part, descriptors);
+        // The rest is for the default memoryBudget, and what the allocator holds beside that.
+        settings->connection_bytes_max = memory / 5 * 3;
     }
     if (!config_is_set(settings->config, "maxHeldPulls")) {
         settings->held_pulls_max = capacity_held_pulls(part);

@@ -100,7 +100,10 @@ struct settings {
     bool dev_clock;               /* No key: `raftmq dev` follows a step of the clock at once. */
     struct dev_faults dev_faults; /* No key: main() sets it, */
     uint64_t memory_size;         /* and the host's bytes of memory; 0: not known. */
-    int32_t route_withheld;       /* The bits that routePermission lacks. */
+    /* The bytes that idle client connections may take in all; 0: only maxConnections bounds them.
+     */
+    uint64_t connection_bytes_max;
+    int32_t route_withheld; /* The bits that routePermission lacks. */
     size_t nameserver_count;
     size_t foreign_nameserver_count;          /* They follow the others. */
     struct host nameservers[NAMESERVERS_MAX]; /* At the start; see settings_nameservers.h. */

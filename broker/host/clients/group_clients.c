@@ -31,7 +31,8 @@ struct client_conn {
 
 static bool has_memory(const struct group_host *host)
 {
-    return connection_bytes_admit(&host->signals->connection_bytes, host->settings->memory_size);
+    return connection_bytes_admit(&host->signals->connection_bytes,
+                                  host->settings->connection_bytes_max);
 }
 
 static void count_bytes(struct client_conn *client, uint32_t size)

@@ -113,7 +113,7 @@ static struct bounds measure_bounds(const struct group_host *host)
     const struct node_signals *signals = host->signals;
     if (signals != NULL) {
         bounds.of[BOUND_CONNECTION_BYTES] =
-            connection_bytes_use(&signals->connection_bytes, host->settings->memory_size);
+            connection_bytes_use(&signals->connection_bytes, host->settings->connection_bytes_max);
     }
     if (signals != NULL && signals->grpc_topics_max > 0) {
         bounds.of[BOUND_GRPC_CONNECTIONS] =

@@ -13,17 +13,16 @@ struct connection_bytes {
     _Atomic uint64_t used;
 };
 
-/* `memory` is the host's, in bytes; 0 means unknown, and no bound. The rest of it is for the
- * default memoryBudget, and for what the allocator holds beside that. */
+/* `limit` is in bytes; 0 means none. */
 static inline struct bound_use connection_bytes_use(const struct connection_bytes *bytes,
-                                                    uint64_t memory)
+                                                    uint64_t limit)
 {
-    return (struct bound_use){bytes->used, memory / 5 * 3};
+    return (struct bound_use){bytes->used, limit};
 }
 
-static inline bool connection_bytes_admit(const struct connection_bytes *bytes, uint64_t memory)
+static inline bool connection_bytes_admit(const struct connection_bytes *bytes, uint64_t limit)
 {
-    const struct bound_use use = connection_bytes_use(bytes, memory);
+    const struct bound_use use = connection_bytes_use(bytes, limit);
     return use.limit == 0 || use.used < use.limit;
 }
 

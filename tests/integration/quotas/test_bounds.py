@@ -122,6 +122,18 @@ def test_a_leak_is_reported_and_rejected_before_it_takes_the_memory(start_cluste
     cluster.cli("message", "send", "T", "x")
 
 
+def test_a_set_number_of_connections_is_admitted_whatever_the_memory(start_cluster):
+    cluster = start_cluster(nodes=1, groups=1, grpc=True, launcher=limited_to(64 * MIB),
+                            settings={"maxConnections": 3000})
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with contextlib.ExitStack() as stack:
+        for _ in range(2000):
+            stack.enter_context(socket.create_connection(
+                ("127.0.0.1", cluster.node_settings[1]["grpcServerPort"]), 30))
+        wait_for("all connections",
+                 lambda: cluster.status(1, GROUP)["bounds"]["grpc-connections"]["used"] >= 2000)
+
+
 def test_config_get_shows_the_bounds_that_follow_the_memory(start_cluster):
     cluster = start_cluster(nodes=1, groups=1, launcher=limited_to(1024 * MIB))
     bounds = cluster.status(1, GROUP)["bounds"]
