@@ -10,9 +10,8 @@
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/sieve.h"
 #include "broker/core/stats/delivered.h"
+#include "common/base/decimal.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 enum {
@@ -219,8 +218,8 @@ static void add_header(struct command *response, char (*numbers)[24], const stru
         {"groupSysFlag", pull->group_sys_flag},
     };
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
-        snprintf(numbers[i], sizeof numbers[i], "%" PRId64, fields[i].value);
-        command_add(response, fields[i].name, slice_text(numbers[i]));
+        size_t size = decimal_format(fields[i].value, numbers[i]);
+        command_add(response, fields[i].name, slice_of(numbers[i], size));
     }
 }
 
