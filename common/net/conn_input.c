@@ -87,6 +87,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
         enum status why = size == UV_EOF ? STATUS_OK : STATUS_CONNECTION_LOST;
         if (conn_turn_defers_close(conn, why)) {
             conn_update_reading(conn);
+            release_empty_buffers(conn);
         } else {
             conn_lost(conn, why);
         }

@@ -14,7 +14,7 @@ enum { CONN_HANDLE_COUNT = 3 };
 enum conn_input {
     CONN_FLOWING,
     CONN_AWAITS_TURN,
-    CONN_AWAITS_CLOSE, /* Its peer has hung up, see conn_turn_defers_close(). */
+    CONN_AWAITS_CLOSE, /* See conn_turn_defers_close(). */
     CONN_AWAITS_MEMORY,
     CONN_AWAITS_LOGIN,
     CONN_AWAITS_OWNER
@@ -27,6 +27,8 @@ struct conn_turn {
     uint64_t iteration;
     uint64_t spent_ns;  /* In that iteration. */
     uint64_t served_ns; /* In virtual time. */
+    struct heap_node by_backlog;
+    struct list unwritten;
 };
 
 struct conn {
@@ -111,9 +113,12 @@ bool conn_login_allowed(struct conn *conn);
 
 struct conn_turns *conn_turns_open(uv_loop_t *loop);
 void conn_turns_close(struct conn_turns *turns);
-/* For a connection whose peer has hung up. Returns true if this loop iteration has closed enough of
+/* For a connection that is to be closed. Returns true if this loop iteration has closed enough of
  * those: the caller then stops reading, and a later iteration closes it. */
 bool conn_turn_defers_close(struct conn *conn, enum status why);
+/* Before a write. Returns true if this loop iteration has written enough: a later one then calls
+ * conn_flush(). */
+bool conn_turn_defers_write(struct conn *conn);
 /* Bracket a request. False: it has to wait, and input resumes by itself. */
 bool conn_turn_begin(struct conn *conn);
 void conn_turn_end(struct conn *conn);
@@ -148,6 +153,8 @@ void conn_resume_input(struct conn *conn);
  * it failed to connect as long as nothing can have been sent. */
 void conn_lost(struct conn *conn, enum status why);
 
+/* Writes what is queued, and resumes input that has waited for that. */
+void conn_flush(struct conn *conn);
 /* Send what is queued, as far as the socket takes it without waiting: the connection closes. */
 void conn_flush_last(struct conn *conn);
 

@@ -1,7 +1,10 @@
 /* What a connection sends: all that was queued in one turn of the loop leaves in one write. */
 #include "common/net/conn_internal.h"
 
-enum { OUT_KEEP_MAX = 256 * 1024 /* A larger output buffer is freed once it is written. */ };
+enum {
+    OUT_FIRST_SIZE = 1024, /* Holds most responses, so that the buffer need not grow in steps. */
+    OUT_KEEP_MAX = 256 * 1024, /* A larger output buffer is freed once it is written. */
+};
 
 static void on_turn(uv_idle_t *handle);
 static void flush(struct conn *conn);
@@ -18,7 +21,13 @@ void conn_send(struct conn *conn, struct slice bytes)
 
 struct buf *conn_out(struct conn *conn)
 {
-    return conn->closing ? NULL : &conn->out;
+    if (conn->closing) {
+        return NULL;
+    }
+    if (conn->out.capacity == 0) {
+        buf_reserve(&conn->out, OUT_FIRST_SIZE);
+    }
+    return &conn->out;
 }
 
 void conn_send_command(struct conn *conn, const struct command *command)
@@ -64,6 +73,13 @@ static void on_turn(uv_idle_t *handle)
 {
     struct conn *conn = handle->data;
     uv_idle_stop(&conn->flusher);
+    if (!conn_turn_defers_write(conn)) {
+        conn_flush(conn);
+    }
+}
+
+void conn_flush(struct conn *conn)
+{
     flush(conn);
     conn_output_count(conn);
     conn_resume_input(conn);

@@ -12,6 +12,12 @@ void conn_share_init(struct conn_share *share, size_t memory)
     };
 }
 
+void conn_share_prefer(struct conn_share *share, bool (*is_urgent)(int32_t code))
+{
+    ASSERT(share->count == 0);
+    share->is_urgent = is_urgent;
+}
+
 void conn_share_enter(struct conn *conn, struct conn_share *share)
 {
     if (share == NULL) {
@@ -32,6 +38,7 @@ void conn_share_leave(struct conn *conn)
     }
     ASSERT(conn->closing);
     conn_turn_cancel(conn);
+    list_remove(&conn->turn.unwritten);
     conn_input_release(conn);
     conn_output_count(conn);
     conn->share = NULL;

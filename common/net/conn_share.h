@@ -2,7 +2,8 @@
  * starve the others.
  *
  * - Time. One loop iteration serves requests for a few milliseconds. Connections with more requests
- *   wait, and the one that has been served least goes first (conn_turns.c).
+ *   wait, and the one that has been served least goes first, or the one with the shortest backlog
+ * (conn_turns.c).
  * - Memory. Large unfinished frames and unread output each have a budget (conn_memory.c).
  * - Logins. Connections from an address with many failed logins are served slowly.
  *
@@ -25,6 +26,7 @@ struct conn_share {
     size_t count;
     /* The scheduler of the loop's time; NULL while there are no connections. */
     struct conn_turns *turns;
+    bool (*is_urgent)(int32_t code);
     size_t input_max;
     size_t input_reserved;
     struct heap input_waiting; /* Connections that wait for input memory, smallest frame first. */
@@ -36,6 +38,15 @@ struct conn_share {
 
 /* `memory` is in bytes, for input and output together; at least CONN_SHARE_MEMORY_MIN is used. */
 void conn_share_init(struct conn_share *share, size_t memory);
+
+/* Lets connections with a short backlog overtake the others, and names the requests that add
+ * nothing to a backlog. `is_urgent` also gets FRAME_CODE_UNKNOWN. Call this before the first
+ * connection. */
+void conn_share_prefer(struct conn_share *share, bool (*is_urgent)(int32_t code));
+
+/* conn_close() for one of many connections. It takes no more input from now on, but may be closed
+ * only in a later loop iteration. */
+void conn_close_in_turn(struct conn *conn, enum status why);
 
 /* Marks the peer as a node. A node acts for many clients, so it gets more of the loop's time and is
  * exempt from the memory budgets. */

@@ -1,8 +1,12 @@
 /* Start-time fair queueing of a loop's time (Goyal, Vin and Cheng). A request is charged what it
- * took, so every kind of request is covered without an estimate of its cost. */
+ * took, so every kind of request is covered without an estimate of its cost.
+ *
+ * Among thousands of busy connections, a fair share comes seconds late. So half of the time goes
+ * first to those with the fewest requests waiting, and urgent requests are not counted. */
 #include "common/base/limits.h"
 #include "common/base/min_max.h"
 #include "common/net/conn_internal.h"
+#include "common/remoting/frame_peek.h"
 
 #include <stdlib.h>
 
@@ -15,18 +19,24 @@ enum {
      * code runs. */
     REQUEST_MIN_NS = LIMITS_PICK(1, 100 * 1000),
     TRUSTED_WEIGHT = 16,
-    /* Hang-ups in one loop iteration. Closing a whole fleet at once outlasts an election timeout.
-     */
-    CLOSES_MAX = 128,
+    /* Closes in one loop iteration. Closing a whole fleet at once outlasts an election timeout. */
+    CLOSES_MAX = LIMITS_PICK(128, 2),
+    /* Writes in one loop iteration, of new output and again of postponed output. One request can
+     * give thousands of connections something to write. */
+    WRITES_MAX = LIMITS_PICK(256, 4),
+    SHORTEST_MAX = 128, /* Connections that one loop iteration serves for their short backlog. */
 };
 
 struct conn_turns {
     /* Starts each iteration's accounting. Active from the first request until an iteration begins
      * with no connection waiting. */
     uv_idle_t next;
-    struct heap waiting;
-    struct heap hung_up; /* Those in CONN_AWAITS_CLOSE. */
-    size_t closes;       /* Hang-ups handled in this loop iteration. */
+    struct heap waiting;   /* Those in CONN_AWAITS_TURN, by their served time, */
+    struct heap shortest;  /* and by backlog_of(), if the share knows urgent requests. */
+    struct heap hung_up;   /* Those in CONN_AWAITS_CLOSE. */
+    size_t closes;         /* Closes in this loop iteration. */
+    struct list unwritten; /* Those whose write was postponed, oldest first. */
+    size_t writes;         /* Of new output in this loop iteration. */
     uint64_t sequence;
     uint64_t iteration;
     uint64_t spent_ns; /* Time spent on requests in this loop iteration. */
@@ -34,6 +44,37 @@ struct conn_turns {
     uint64_t virtual_ns;
     uint64_t highest_ns;
 };
+
+/* Counts the whole requests in a connection's buffer that are not urgent. All those of a node are
+ * urgent, since it acts for many clients. */
+static uint64_t backlog_of(const struct conn *conn)
+{
+    struct slice rest = slice_from(buf_slice(&conn->in), conn->in_start);
+    uint64_t count = 0;
+    for (int32_t code = 0; !conn->trusted && frame_peek(&rest, &code);) {
+        count += !conn->share->is_urgent(code);
+    }
+    return count;
+}
+
+static void serve(struct conn *conn)
+{
+    ASSERT(conn->input == CONN_AWAITS_TURN);
+    conn_turn_cancel(conn);
+    conn_resume_input(conn);
+}
+
+/* Chooses them all first, or one that always has more to send would hide those behind it. */
+static void serve_shortest(struct conn_turns *turns)
+{
+    struct heap_node *chosen[SHORTEST_MAX];
+    size_t count = heap_find_due(&turns->shortest, UINT64_MAX, SHORTEST_MAX, chosen);
+    for (size_t i = 0; i < count && turns->spent_ns < ITERATION_NS / 2; i++) {
+        if (heap_linked(chosen[i])) { // Another one's request may have closed it.
+            serve(CONTAINER_OF(chosen[i], struct conn, turn.by_backlog));
+        }
+    }
+}
 
 static void on_iteration(uv_idle_t *idle)
 {
@@ -46,18 +87,22 @@ static void on_iteration(uv_idle_t *idle)
         struct conn *conn = CONTAINER_OF(heap_first(&turns->hung_up), struct conn, in_line);
         conn_close(conn, conn->why);
     }
-    if (turns->waiting.count == 0 && turns->closes == 0) {
+    turns->writes = 0;
+    for (size_t i = 0; i < WRITES_MAX && !list_empty(&turns->unwritten); i++) {
+        conn_flush(CONTAINER_OF(list_pop(&turns->unwritten), struct conn, turn.unwritten));
+    }
+    if (turns->waiting.count == 0 && turns->closes == 0 && list_empty(&turns->unwritten)) {
         turns->virtual_ns = turns->highest_ns;
         uv_idle_stop(idle);
+    }
+    if (turns->shortest.count > 0) {
+        serve_shortest(turns);
     }
     struct heap_node *first;
     while (turns->spent_ns < ITERATION_NS && (first = heap_first(&turns->waiting)) != NULL &&
            first->tie < end) {
-        struct conn *conn = CONTAINER_OF(first, struct conn, in_line);
-        ASSERT(conn->input == CONN_AWAITS_TURN);
         turns->virtual_ns = u64_max(turns->virtual_ns, first->due);
-        conn_turn_cancel(conn);
-        conn_resume_input(conn);
+        serve(CONTAINER_OF(first, struct conn, in_line));
     }
 }
 
@@ -66,6 +111,7 @@ struct conn_turns *conn_turns_open(uv_loop_t *loop)
     struct conn_turns *turns = mem_zalloc(sizeof *turns);
     ASSERT(uv_idle_init(loop, &turns->next) == 0);
     turns->next.data = turns;
+    list_init(&turns->unwritten);
     return turns;
 }
 
@@ -73,13 +119,14 @@ static void on_closed(uv_handle_t *handle)
 {
     struct conn_turns *turns = handle->data;
     heap_close(&turns->waiting);
+    heap_close(&turns->shortest);
     heap_close(&turns->hung_up);
     free(turns);
 }
 
 void conn_turns_close(struct conn_turns *turns)
 {
-    ASSERT(turns->waiting.count == 0);
+    ASSERT(turns->waiting.count == 0 && list_empty(&turns->unwritten));
     uv_close((uv_handle_t *)&turns->next, on_closed);
 }
 
@@ -89,6 +136,7 @@ void conn_turn_cancel(struct conn *conn)
         struct conn_turns *turns = conn->share->turns;
         heap_remove(conn->input == CONN_AWAITS_TURN ? &turns->waiting : &turns->hung_up,
                     &conn->in_line);
+        heap_remove(&turns->shortest, &conn->turn.by_backlog);
         conn->input = CONN_FLOWING;
     }
 }
@@ -110,6 +158,33 @@ bool conn_turn_defers_close(struct conn *conn, enum status why)
     return true;
 }
 
+bool conn_turn_defers_write(struct conn *conn)
+{
+    if (conn->share == NULL || conn->share->count <= WRITES_MAX || conn->trusted) {
+        return false;
+    }
+    struct conn_turns *turns = conn->share->turns;
+    uv_idle_start(&turns->next, on_iteration);
+    if (turns->writes < WRITES_MAX) {
+        turns->writes++;
+        return false;
+    }
+    if (!list_linked(&conn->turn.unwritten)) {
+        list_append(&turns->unwritten, &conn->turn.unwritten);
+    }
+    return true;
+}
+
+void conn_close_in_turn(struct conn *conn, enum status why)
+{
+    conn_turn_cancel(conn);
+    if (conn_turn_defers_close(conn, why)) {
+        conn_update_reading(conn);
+    } else {
+        conn_close(conn, why);
+    }
+}
+
 bool conn_turn_begin(struct conn *conn)
 {
     if (conn->share == NULL) {
@@ -126,7 +201,11 @@ bool conn_turn_begin(struct conn *conn)
     uint64_t quantum_ns = conn->trusted ? ITERATION_NS : QUANTUM_NS;
     if (turns->spent_ns >= ITERATION_NS || conn->turn.spent_ns >= quantum_ns) {
         conn->input = CONN_AWAITS_TURN;
-        heap_put(&turns->waiting, &conn->in_line, conn->turn.served_ns, turns->sequence++);
+        heap_put(&turns->waiting, &conn->in_line, conn->turn.served_ns, turns->sequence);
+        if (conn->share->is_urgent != NULL) {
+            heap_put(&turns->shortest, &conn->turn.by_backlog, backlog_of(conn), turns->sequence);
+        }
+        turns->sequence++;
         return false;
     }
     conn->turn.turns = turns;

@@ -1,10 +1,13 @@
 /* Connections of clients, and of replicas that forward. */
 #include "broker/core/channel/request_origin.h"
+#include "broker/core/channel/request_table.h"
 #include "broker/host/group_internal.h"
 #include "common/base/process/descriptors.h"
 #include "common/net/conn_mishap.h"
 #include "common/net/listen_socket.h"
 #include "common/net/moving_address.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -308,6 +311,12 @@ void group_on_pending(struct listener *listener)
     }
 }
 
+static bool is_of_producer(int32_t code)
+{
+    return request_has_trait(code, REQ_SENDS) || code == REQUEST_END_TRANSACTION ||
+           code == REQUEST_RAFTMQ_REPEAT;
+}
+
 /* Silent connections get only a part of the reserved descriptors, so they cannot use them up. */
 static void init_places(struct group_host *host)
 {
@@ -319,6 +328,7 @@ static void init_places(struct group_host *host)
     conn_gate_init(&clients->administrators, RESERVED_MAX);
     conn_gate_init(&clients->nodes, RESERVED_MAX);
     conn_share_init(&clients->share, host->group->connection_memory);
+    conn_share_prefer(&clients->share, is_of_producer);
     clients->evictions = 0;
 }
 
@@ -356,7 +366,7 @@ void group_clients_close(struct group_host *host, void (*on_closed)(struct group
     }
     LIST_FOREACH(at, &clients->connections)
     {
-        conn_close(CONTAINER_OF(at, struct client_conn, link)->conn, STATUS_SHUTTING_DOWN);
+        conn_close_in_turn(CONTAINER_OF(at, struct client_conn, link)->conn, STATUS_SHUTTING_DOWN);
     }
     report_closed(host);
 }

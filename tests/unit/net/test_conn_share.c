@@ -8,13 +8,14 @@
 #include <unistd.h>
 
 enum { LOOPBACK = 0x7F000001, CLIENTS_MAX = 300, MIB = 1024 * 1024, DEADLINE_MS = 60000 };
-enum { LIGHT = 1, HEAVY, LARGE_RESPONSE, WRONG_SECRET }; /* Request codes. */
+enum { LIGHT = 1, HEAVY, URGENT, LARGE_RESPONSE, WRONG_SECRET }; /* Request codes. */
 
 static struct server {
     uv_loop_t loop;
     struct listener listener;
     struct conn_share share;
     int sockets[CLIENTS_MAX];
+    struct conn *conns[CLIENTS_MAX];
     size_t socket_count;
     size_t open;
     size_t served[WRONG_SECRET + 1];
@@ -43,7 +44,7 @@ static void on_command(struct conn *conn, const struct command *command, struct 
         usleep(5000); // More than an iteration's budget; a slow machine only makes it more so.
     } else if (command->code == LARGE_RESPONSE) {
         respond_with_much(conn);
-    } else {
+    } else if (command->code == WRONG_SECRET) {
         conn_note_failed_login(conn);
     }
 }
@@ -61,6 +62,7 @@ static void on_pending(struct listener *listener)
     const struct conn_options options = {.events = &events, .share = &server.share};
     struct conn *conn;
     assert_int_equal(conn_accept((uv_stream_t *)&listener->tcp, &options, &conn), STATUS_OK);
+    server.conns[server.socket_count - 1] = conn;
     server.open++;
 }
 
@@ -142,6 +144,77 @@ static void an_iteration_is_bounded_and_a_light_connection_goes_first(void **sta
     assert_in_range(server.heavy_before_light - before, 0, 3);
 }
 
+static bool is_urgent(int32_t code)
+{
+    return code == URGENT;
+}
+
+static void a_short_backlog_overtakes_a_crowd_that_has_not_been_served(void **state)
+{
+    (void)state;
+    enum { CROWD = 100, EACH = 3 };
+    conn_share_prefer(&server.share, is_urgent);
+    int application = dial();
+    for (int i = 0; i < CROWD; i++) {
+        dial();
+    }
+    for (int i = 1; i <= CROWD; i++) {
+        put(server.sockets[i], HEAVY, EACH);
+    }
+    RUN_UNTIL(server.served[HEAVY] > 0);
+    size_t before = server.served[HEAVY];
+    put(application, URGENT, (size_t)2 * EACH);
+    put(application, LIGHT, 1);
+    RUN_UNTIL(server.served[LIGHT] == 1);
+    assert_in_range(server.heavy_before_light - before, 0, CROWD / 4);
+}
+
+static size_t count_unwritten(void)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < server.socket_count; i++) {
+        count += conn_out_size(server.conns[i]) > 0;
+    }
+    return count;
+}
+
+static void output_for_a_crowd_is_written_in_several_iterations(void **state)
+{
+    (void)state;
+    while (server.socket_count < CLIENTS_MAX) {
+        dial();
+    }
+    for (size_t i = 0; i < CLIENTS_MAX; i++) {
+        conn_send(server.conns[i], slice_text("x"));
+    }
+    uv_run(&server.loop, UV_RUN_NOWAIT);
+    assert_in_range(count_unwritten(), 1, CLIENTS_MAX - 1);
+    RUN_UNTIL(count_unwritten() == 0);
+    for (size_t i = 0; i < CLIENTS_MAX; i++) {
+        assert_int_equal(read(server.sockets[i], (char[2]){0}, 2), 1);
+    }
+}
+
+static void a_crowd_is_closed_in_turn_with_its_output_and_takes_no_more_input(void **state)
+{
+    (void)state;
+    while (server.socket_count < CLIENTS_MAX) {
+        dial();
+    }
+    for (size_t i = 0; i < CLIENTS_MAX; i++) {
+        conn_send(server.conns[i], slice_text("x"));
+        conn_close_in_turn(server.conns[i], STATUS_SHUTTING_DOWN);
+    }
+    put(server.sockets[CLIENTS_MAX - 1], LIGHT, 1);
+    uv_run(&server.loop, UV_RUN_NOWAIT);
+    assert_in_range(server.open, 1, CLIENTS_MAX - 1);
+    RUN_UNTIL(server.open == 0);
+    assert_int_equal(server.served[LIGHT], 0);
+    for (size_t i = 0; i < CLIENTS_MAX - 1; i++) {
+        assert_int_equal(read(server.sockets[i], (char[2]){0}, 2), 1);
+    }
+}
+
 static void unread_output_has_a_budget_that_is_taken_back(void **state)
 {
     (void)state;
@@ -193,6 +266,9 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(an_iteration_is_bounded_and_a_light_connection_goes_first),
+        TEST(a_short_backlog_overtakes_a_crowd_that_has_not_been_served),
+        TEST(output_for_a_crowd_is_written_in_several_iterations),
+        TEST(a_crowd_is_closed_in_turn_with_its_output_and_takes_no_more_input),
         TEST(a_crowd_that_hangs_up_is_closed_in_several_iterations),
         TEST(unread_output_has_a_budget_that_is_taken_back),
         TEST(failed_logins_are_checked_slowly_and_others_go_on),

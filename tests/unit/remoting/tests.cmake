@@ -12,3 +12,4 @@ raftmq_unit_test(remoting/unpack LINK raftmq_client SOURCES ${CMAKE_SOURCE_DIR}/
 raftmq_unit_test(remoting/response_status LINK raftmq_remoting)
 raftmq_unit_test(remoting/credentials_file LINK raftmq_remoting)
 raftmq_unit_test(remoting/mishaps LINK raftmq_remoting)
+raftmq_unit_test(remoting/frame_peek LINK raftmq_remoting)
