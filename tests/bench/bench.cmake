@@ -32,6 +32,8 @@ endif()
 add_library(raftmq_memory_counts MODULE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/memory_counts.c)
 target_compile_definitions(raftmq_memory_counts PRIVATE _GNU_SOURCE)
 target_compile_options(raftmq_memory_counts PRIVATE -fno-builtin)
+add_library(raftmq_turn_times MODULE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/turn_times.c)
+target_compile_definitions(raftmq_turn_times PRIVATE _GNU_SOURCE)
 
 # Also run by tests/integration/storage/test_sizing.py.
 file(GLOB FLEET_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/fleet/*.c)

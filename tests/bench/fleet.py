@@ -4,21 +4,20 @@
     python3 -m tests.bench.fleet raftmq FOLDER          raftmq, and the raftmq-broker in that folder
     python3 -m tests.bench.fleet raftmq --steady        without the failure and the restart
 
-It needs an idle machine with 16 GiB of memory, and the release build's target fleet_client."""
+It needs an idle machine with 16 GiB of memory, and the release build's targets fleet_client and
+raftmq_turn_times."""
 
 import argparse
 import contextlib
 import dataclasses
 import json
-import re
 import subprocess
 import sys
 import time
-import urllib.request
 from collections.abc import Callable, Iterator
 
 from tests.bench import apache_system, machine, report, systems
-from tests.integration.ports import port_run
+from tests.bench.turn_times import TurnTimes
 from tests.integration.remoting import Connection
 from tests.testkit.clients.fleet_load import Fleet, Shape
 from tests.testkit.cluster import BINARIES, Cluster, NotInTime, wait_for
@@ -36,7 +35,7 @@ class Site:
     pids: list[int]  # One for each host.
     log_bytes: Callable[[], int]  # On one host.
     fail: Callable[[], None]
-    metrics: list[str]
+    longest_turn_ms: Callable[[float], float] = lambda _: float("nan")  # Since a time.
     terms: Callable[[], int] = int  # Summed over the broker groups.
 
 
@@ -56,7 +55,7 @@ def prepare(broker: Connection, shape: Shape, queues: int) -> None:
 def raftmq(shape: Shape, binaries: str) -> Iterator[Site]:
     cluster = Cluster(secured=True)
     cluster.broker_program = f"{binaries}/raftmq-broker"
-    cluster.node_settings = {node: {"httpPort": port_run(1)} for node in cluster.nodes}
+    turns = TurnTimes(cluster)
     with cluster:
         systems.wait_ready(cluster)
         cluster.add_user("shop", "Pub,Sub", "Topic:*", "Group:*")
@@ -69,8 +68,7 @@ def raftmq(shape: Shape, binaries: str) -> Iterator[Site]:
             lambda: sum(cluster.status(1, group)["logEndPosition"]
                         for group in cluster.group_names),
             lambda: cluster.kill(cluster.wait_leader("broker-a")),
-            [f"http://127.0.0.1:{each['httpPort']}/metrics"
-             for each in cluster.node_settings.values()],
+            turns.longest_ms,
             lambda: sum(cluster.status(1, group)["term"] for group in cluster.group_names))
 
 
@@ -96,29 +94,11 @@ def apache(shape: Shape) -> Iterator[Site]:
             prepare(connection, shape, QUEUES)
         servers.create_topic("routed-after-those", 1)
         yield Site(servers.namesrv, "", [each.pid for each in servers.processes[1:]], log_bytes,
-                   restart_master, [])
-
-
-def turns(site: Site) -> dict[float, int]:
-    """How many turns of the nodes' loops took at most so many seconds."""
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    counts: dict[float, int] = {}
-    for url in site.metrics:
-        for bound, count in re.findall(r'raftmq_loop_turn_seconds_bucket{.*le="(.*)"} (\d+)',
-                                       opener.open(url).read().decode()):
-            counts[float(bound)] = counts.get(float(bound), 0) + int(count)
-    return counts
-
-
-def longest_turn_ms(before: dict[float, int], after: dict[float, int]) -> float:
-    grown = {bound: count - before[bound] for bound, count in after.items()}
-    print("turns up to so many seconds:", grown, file=sys.stderr)
-    return 1000 * min((bound for bound, count in grown.items() if count == max(grown.values())),
-                      default=float("nan"))
+                   restart_master)
 
 
 def steady(site: Site, fleet: Fleet, rate: int, seconds: int) -> dict[str, float]:
-    turned, logged = turns(site), site.log_bytes()
+    since, logged = time.monotonic(), site.log_bytes()
     cpu = [machine.cpu_seconds([pid]) for pid in site.pids]
     fleet.go_on(rate)
     time.sleep(seconds)
@@ -135,7 +115,7 @@ def steady(site: Site, fleet: Fleet, rate: int, seconds: int) -> dict[str, float
         "Log per host and day, GB": (site.log_bytes() - logged) / seconds * 86400 / 1e9,
         "p99 of a send, ms": 1000 * counts.send_p99,
         "p99 of a delivery, ms": 1000 * counts.delivery_p99,
-        "Longest turn of a loop, at most, ms": longest_turn_ms(turned, turns(site))}
+        "Longest turn of a loop, ms": site.longest_turn_ms(since)}
 
 
 def until_served(fleet: Fleet, rate: int, since: float) -> float:
@@ -165,15 +145,16 @@ def measure(site: Site, shape: Shape, options: argparse.Namespace) -> dict[str, 
         found = steady(site, fleet, options.rate, options.seconds)
         found["Elections since the applications started"] = site.terms() - terms
     if not options.steady:
-        since, turned = time.monotonic(), turns(site)
+        since = time.monotonic()
         with Fleet(site.nameserver, shape, site.user) as fleet:
             found["All served after all applications restart, s"] = until_served(
                 fleet, options.rate, since)
-            found["Longest turn meanwhile, at most, ms"] = longest_turn_ms(turned, turns(site))
+            found["Longest turn meanwhile, ms"] = site.longest_turn_ms(since)
             since = time.monotonic()
             site.fail()
             found["All served after a leader is killed, s"] = until_served(
                 fleet, options.rate, since)
+            found["Longest turn after that kill, ms"] = site.longest_turn_ms(since)
     return found
 
 
