@@ -23,7 +23,9 @@ HEAP = "3g"  # Three brokers must leave room for their page cache.
 
 class FullApache(apache.Apache):
     """One broker, a synchronous master and its slaves, or a DLedger group. None syncs before it
-    acknowledges."""
+    acknowledges, unless `flush` is changed."""
+
+    flush = "ASYNC_FLUSH"
 
     # Those of its bin/runbroker.sh.
     jvm_options = ("-XX:+UseG1GC", "-XX:G1HeapRegionSize=16m", "-XX:G1ReservePercent=25",
@@ -90,7 +92,7 @@ class FullApache(apache.Apache):
             "brokerIP2": "127.0.0.1", "bindAddress": "127.0.0.1", "namesrvAddr": self.namesrv,
             "listenPort": self.ports[number], "haListenPort": self.ports[number] + 1,
             "storePathRootDir": store, "storePathCommitLog": os.path.join(store, "commitlog"),
-            "flushDiskType": "ASYNC_FLUSH", "registerNameServerPeriod": 10000,
+            "flushDiskType": self.flush, "registerNameServerPeriod": 10000,
             # It would otherwise reject pipelined sends as busy, and spend time on unused timers.
             "waitTimeMillsInSendQueue": 5000, "osPageCacheBusyTimeOutMills": 5000,
             "timerFlushIntervalMs": 60000,
@@ -139,8 +141,9 @@ class FullApache(apache.Apache):
 
 
 @contextlib.contextmanager
-def rocketmq(workload: Workload, name: str) -> Iterator[System]:
+def rocketmq(workload: Workload, name: str, flush: str = FullApache.flush) -> Iterator[System]:
     servers = FullApache(1 if name == APACHE else 3, workload.kind.grpc, dledger=name == DLEDGER)
+    servers.flush = flush
     failed = True
     try:
         servers.start()

@@ -158,10 +158,11 @@ class Driving:
         load = merge([read_load(driver) for driver in self.drivers])
         return dataclasses.replace(load, backlog_rate=self.reader.rate()) if self.reader else load
 
-    def set_rate(self, rate: int) -> None:
-        """Of a stock client: sends per second, or 0 for as many as possible."""
+    def set_rate(self, rate: int, senders: int | None = None) -> None:
+        """Of a stock client: sends per second, or 0 for as many as possible. By default all its
+        threads send."""
         for driver in self.drivers:
-            driver.stdin.write(f"{rate}\n".encode())
+            driver.stdin.write(f"{rate} {senders or ''}\n".encode())
             driver.stdin.flush()
 
 

@@ -1,17 +1,20 @@
 import java.io.FileReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.Properties;
 import java.util.Scanner;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 
 /**
  * Threads that each wait for their send, as an application's do, beside one consumer.
  *
- * <p>A line on standard input sets a new rate: sends per second, 0 for as many as possible. The
- * property `credentials` names a file with accessKey and secretKey.
+ * <p>A line on standard input sets a new rate: sends per second, 0 for as many as possible. A second
+ * number on that line limits the threads that send. The property `credentials` names a file with
+ * accessKey and secretKey.
  */
 final class Application {
     static final String GROUP = "load";
@@ -20,9 +23,9 @@ final class Application {
         void call(String key, byte[] body) throws Exception;
     }
 
-    private record Schedule(int rate, long start, AtomicLong begun) {
-        Schedule(int rate) {
-            this(rate, System.nanoTime(), new AtomicLong());
+    private record Schedule(int rate, int senders, long start, AtomicLong begun) {
+        Schedule(int rate, int senders) {
+            this(rate, senders, System.nanoTime(), new AtomicLong());
         }
 
         long next() {
@@ -49,22 +52,28 @@ final class Application {
     }
 
     void run(Send send) {
-        schedule = new Schedule(pace.rate);
+        schedule = new Schedule(pace.rate, pace.inFlight);
         pace.startReports();
-        for (int number = 0; number < pace.inFlight; number++) {
-            String prefix = "order-" + number + "-";
-            new Thread(() -> sendForEver(prefix, send)).start();
-        }
-        for (Scanner input = new Scanner(System.in); input.hasNextInt(); ) {
-            schedule = new Schedule(input.nextInt());
+        List<Thread> threads = IntStream.range(0, pace.inFlight)
+            .mapToObj(sender -> new Thread(() -> sendForEver(sender, send))).toList();
+        threads.forEach(Thread::start);
+        for (Scanner input = new Scanner(System.in); input.hasNextLine(); ) {
+            Scanner line = new Scanner(input.nextLine());
+            schedule = new Schedule(line.nextInt(), line.hasNextInt() ? line.nextInt() : pace.inFlight);
+            threads.forEach(LockSupport::unpark);
         }
     }
 
-    private void sendForEver(String prefix, Send send) {
+    private void sendForEver(int sender, Send send) {
+        String prefix = "order-" + sender + "-";
         byte[] body = new byte[pace.size];
         ThreadLocalRandom.current().nextBytes(body);
         for (long number = 0; ; number++) {
             Schedule followed = schedule;
+            if (sender >= followed.senders) {
+                LockSupport.park();
+                continue;
+            }
             long due = followed.next();
             while (System.nanoTime() < due && followed == schedule) {
                 LockSupport.parkNanos(Math.min(due - System.nanoTime(), 100_000_000));

@@ -1,0 +1,135 @@
+"""The README's plot: the p99 of stock transactions against their rate, from 1 to 256 senders.
+
+    python3 -m tests.bench.curve            measures, in about 25 minutes
+    python3 -m tests.bench.curve --docs     writes the plot and the table of the last run
+
+Two of Apache's clusters do not fit into the memory together, so each takes turns with raftmq's two.
+It needs root, what tests.bench.compare needs, and the package python3-matplotlib for --docs."""
+
+import argparse
+import contextlib
+import dataclasses
+import json
+import os
+import queue
+import signal
+import statistics
+import sys
+import threading
+from collections.abc import Iterator
+
+from tests.bench import compare, curve_report, drivers, jars, machine, systems
+from tests.bench.apache_system import rocketmq
+from tests.bench.curve_report import DEFAULT, ONE_GROUP, SENDERS, SYNCED, UNSYNCED, Turn
+from tests.bench.windows import Load
+from tests.bench.workloads import APACHE_REPLICATED, WORKLOADS
+
+RESULTS = jars.PLACE / "curve.json"
+WARM_SENDERS = 32
+POINT_SECONDS = 3
+WARM_UP_SECONDS, APACHE_WARM_UP_SECONDS = 80, 300
+PATIENCE_SECONDS = 120
+
+
+class Side:
+    """A system and its client. Between its turns it rests, and Apache's brokers get only
+    spare CPU time, because they take some even when they are idle."""
+
+    def __init__(self, stack: contextlib.ExitStack, name: str) -> None:
+        workload = dataclasses.replace(WORKLOADS["stock-one" if name == ONE_GROUP else "stock"],
+                                       depth=max(SENDERS))
+        self.name = name
+        self.is_apache = name in (UNSYNCED, SYNCED)
+        self.system = stack.enter_context(
+            rocketmq(workload, APACHE_REPLICATED, "SYNC_FLUSH" if name == SYNCED else "ASYNC_FLUSH")
+            if self.is_apache else systems.raftmq(workload, 3, systems.BINARIES))
+        self.driving = stack.enter_context(drivers.driving(self.system, workload, 1, java=True))
+        self.loads: queue.Queue[Load] = queue.Queue()
+        threading.Thread(target=self._listen, daemon=True).start()
+        warm = self._windows(0, WARM_SENDERS,
+                             APACHE_WARM_UP_SECONDS if self.is_apache else WARM_UP_SECONDS)
+        print(f"{name} warmed up:", *(round(load.rate) for load in warm[4::10]), flush=True)
+        self._rest()
+
+    def _listen(self) -> None:
+        with contextlib.suppress(RuntimeError, ValueError):  # The driver has ended.
+            while True:
+                self.loads.put(self.driving.next_load())
+
+    def _next(self) -> Load:
+        return self.loads.get(timeout=PATIENCE_SECONDS)
+
+    def _windows(self, rate: int, senders: int, count: int) -> list[Load]:
+        self.driving.set_rate(rate, senders)
+        while not self.loads.empty():
+            self._next()
+        self._next()  # It began earlier.
+        return [self._next() for _ in range(count)]
+
+    def _schedule(self, policy: int) -> None:
+        for pid in self.system.pids if self.is_apache else ():
+            for thread in os.listdir(f"/proc/{pid}/task"):
+                with contextlib.suppress(ProcessLookupError):
+                    os.sched_setscheduler(int(thread), policy, os.sched_param(0))
+
+    def _rest(self) -> None:
+        """Lets the consumer catch up, so that its backlog costs the next turn nothing."""
+        load = self._windows(1, 1, 1)[0]
+        for _ in range(PATIENCE_SECONDS):
+            if load.delivered_rate <= load.rate + 2:
+                break
+            load = self._next()
+        self._schedule(os.SCHED_IDLE)
+        os.sync()
+
+    def sweep(self) -> Iterator[Turn]:
+        self._schedule(os.SCHED_OTHER)
+        self._windows(0, WARM_SENDERS, 1)
+        for senders in SENDERS:
+            loads = self._windows(0, senders, POINT_SECONDS)
+            yield Turn(self.name, senders, statistics.mean(load.rate for load in loads),
+                       statistics.median(load.p99_ms for load in loads),
+                       statistics.mean(load.delivered_rate for load in loads),
+                       sum(load.failed for load in loads))
+        self._rest()
+
+
+def measure(rounds: int) -> Iterator[Turn]:
+    with contextlib.ExitStack() as stack:
+        ours = [Side(stack, name) for name in (DEFAULT, ONE_GROUP)]
+        for name in UNSYNCED, SYNCED:
+            with contextlib.ExitStack() as own_stack:
+                theirs = Side(own_stack, name)
+                for _ in range(rounds):
+                    ours.reverse()
+                    for side in ours[0], theirs:
+                        yield from side.sweep()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--rounds", type=int, default=4, help="turns of each system (4)")
+    parser.add_argument("--docs", action="store_true")
+    options = parser.parse_args()
+    if options.docs:
+        run = json.loads(RESULTS.read_text())
+        if not run["commit"]:
+            sys.exit("the run was of uncommitted changes, so it cannot be published")
+        curve_report.publish(run["commit"], run["machine"], [Turn(*each) for each in run["turns"]])
+        return
+    if compare.INSIDE not in os.environ:
+        compare.prepare([("stock", APACHE_REPLICATED)])
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # So that servers and data go.
+    turns: list[Turn] = []
+    run = {"commit": compare.identify(systems.BINARIES)["commit"], "machine": machine.describe(),
+           "turns": turns}
+    for turn in measure(options.rounds):
+        print(turn, flush=True)
+        turns.append(turn)
+        RESULTS.write_text(json.dumps(run))
+    print(curve_report.table(turns))
+
+
+if __name__ == "__main__":
+    main()
