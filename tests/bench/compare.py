@@ -3,7 +3,8 @@
     python3 -m tests.bench.compare                     the cells that the results file lacks
     python3 -m tests.bench.compare --baseline FOLDER   also another raftmq-broker, in turn
     python3 -m tests.bench.compare -w pop -s apache1   these cells, also if they were measured
-    python3 -m tests.bench.compare --docs              write the manual's tables
+    python3 -m tests.bench.compare --headline          only the cells of the manual's tables
+    python3 -m tests.bench.compare --docs              write those tables
 
 It needs an idle machine, Java, Maven, 16 GiB of memory and 50 GB of disk under TMPDIR. Evicting
 RocketMQ's backlog for the workload "cold" needs root."""
@@ -20,12 +21,12 @@ import time
 from pathlib import Path
 from typing import Any
 
-from tests.bench import RELEASE, cells, jars, machine, report, tables
-from tests.bench.pages import headline_pages, pages
+from tests.bench import RELEASE, cells, jars, machine, report, stock_tables, tables
+from tests.bench.pages import pages
 from tests.bench.results import Cell, Run, busy, faults, objections, outstanding
 from tests.bench.systems import BINARIES
 from tests.bench.windows import Timing, per_message
-from tests.bench.workloads import BASELINE, HEADLINE, RAFTMQ, SYSTEMS, WORKLOADS, Kind, Workload
+from tests.bench.workloads import BASELINE, PUBLISHED, RAFTMQ, SYSTEMS, WORKLOADS, Kind, Workload
 
 INSIDE = "RAFTMQ_BENCH_PREPARED"
 
@@ -37,8 +38,7 @@ def parse() -> argparse.Namespace:
                         help=", ".join(WORKLOADS))
     parser.add_argument("-s", "--system", action="append", choices=SYSTEMS, metavar="NAME",
                         help=", ".join(SYSTEMS))
-    parser.add_argument("--headline", action="store_true",
-                        help="only the README's cells; with --docs, only their tables")
+    parser.add_argument("--headline", action="store_true", help="only the manual's cells")
     parser.add_argument("--all", action="store_true", help="also the optional cells")
     parser.add_argument("--baseline", metavar="FOLDER", help="of another raftmq-broker")
     parser.add_argument("--results", type=Path, default=jars.PLACE / "results.json", metavar="FILE",
@@ -65,7 +65,7 @@ def selected(options: argparse.Namespace) -> list[tuple[str, str]]:
     return [(name, system) for name, workload in WORKLOADS.items() for system in workload.systems
             if name in (options.workload or WORKLOADS) and system in (options.system or SYSTEMS)
             and (system not in workload.optional or options.all or options.system)
-            and ((name, system) in HEADLINE or not options.headline)
+            and ((name, system) in PUBLISHED or not options.headline)
             and (system != BASELINE or options.baseline)]
 
 
@@ -150,20 +150,16 @@ def measure(run: Run, wanted: list[tuple[str, str]], options: argparse.Namespace
 
 
 def show(run: Run) -> None:
-    texts = [*pages(run)[report.PERFORMANCE].values(), tables.details(run), tables.gate(run)]
+    texts = [part(run) for part in (
+        stock_tables.transactions, stock_tables.stock, stock_tables.paced, tables.throughput,
+        tables.costs, tables.latency, tables.backlog, tables.idle, tables.disk, tables.details,
+        tables.gate)]
     print("", *(text for text in texts if not text.endswith("---: |\n")), sep="\n")
 
 
-def write_docs(run: Run, headline: bool) -> None:
-    if found := objections(run, headline):
+def write_docs(run: Run) -> None:
+    if found := objections(run):
         sys.exit("\n  ".join(["the docs were not written:", *found]))
-    if headline:
-        report.write(headline_pages(run))
-        return
-    for name, workload in WORKLOADS.items():
-        for system in workload.others:
-            if (name, system) not in run.cells:
-                print(f"{name}/{system} was not measured, and is left out")
     report.write(pages(run))
 
 
@@ -174,7 +170,7 @@ def main() -> None:
             sys.exit(f"{options.results} does not exist: measure first")
         run = Run.read(options.results)
         if options.docs:
-            write_docs(run, options.headline)
+            write_docs(run)
         else:
             show(run)
         return

@@ -63,7 +63,7 @@ def plot(turns: Sequence[Turn], path: Path) -> None:
         axes.plot(*zip(*points, strict=True), color=colour, marker=marker, markersize=5,
                   label=system)
         for senders, at in zip(SENDERS, points, strict=True):
-            if senders in (SENDERS[0], 32, SENDERS[-1]):
+            if senders in (32, SENDERS[-1]):
                 axes.annotate(str(senders), at, xytext=(5, -9), textcoords="offset points",
                               color=colour, fontsize=8)
     axes.set(yscale="log", xlim=(0, None), xlabel="Transactions a second",
@@ -71,6 +71,7 @@ def plot(turns: Sequence[Turn], path: Path) -> None:
     axes.set_title("From 1 to 256 senders; faint marks are single turns", loc="left", fontsize=10)
     axes.xaxis.set_major_formatter(ticker.StrMethodFormatter("{x:,.0f}"))
     axes.yaxis.set_major_formatter(ticker.StrMethodFormatter("{x:,g}"))
+    axes.yaxis.set_major_locator(ticker.LogLocator(subs=(1, 2, 5)))
     axes.grid(alpha=0.25)
     axes.legend(loc="lower right", fontsize=9)
     figure.savefig(path, metadata={"Date": None, "Creator": None})

@@ -1,4 +1,4 @@
-"""The figures of performance.md that one command can take: three nodes of the release build,
+"""Single figures that one command can take: three nodes of the release build,
 the load and the nameserver on this machine, each figure on a new cluster.
 
     python3 -m tests.bench.figures                  all, a quarter of an hour

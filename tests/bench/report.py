@@ -1,7 +1,6 @@
 """Markdown tables, and their place between markers in the docs."""
 
 import re
-import statistics
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -46,11 +45,3 @@ def write(pages: Mapping[str, Mapping[str, str]], root: Path = ROOT) -> None:
             texts[page] = fill(texts[page], part, content)
     for page, text in texts.items():
         (root / page).write_text(text, "utf-8")
-
-
-def publish(part: str, found: Mapping[str, Mapping[str, Sequence[float]]]) -> None:
-    """`found` is {figure: {column: values}}. Prints and writes the medians."""
-    content = table({figure: {name: statistics.median(values) for name, values in row.items()}
-                     for figure, row in found.items()})
-    print(content, flush=True)
-    write({PERFORMANCE: {part: content}})

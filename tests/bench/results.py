@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.bench.windows import Load, Timing, Usage, Window, per_second
-from tests.bench.workloads import BASELINE, HEADLINE, RAFTMQ, WORKLOADS
+from tests.bench.workloads import BASELINE, PUBLISHED, RAFTMQ
 
 # Shares of all cores.
 BUSY_BEFORE_MAX = 0.10
@@ -102,13 +102,12 @@ def outstanding(run: Run, wanted: list[tuple[str, str]]) -> list[tuple[str, str]
             if any(bad((name, each)) for each in (pair if system in pair else (system,)))]
 
 
-def objections(run: Run, headline: bool = False) -> list[str]:
-    """Why the run must not be published. Other systems' cells may be missing, raftmq's not."""
+def objections(run: Run) -> list[str]:
+    """Why the run must not be published."""
     found = [f"{workload}/{system}: shortened parameters"
              for (workload, system), cell in run.cells.items()
              if system != BASELINE and cell.timing != Timing()]
-    needed = list(HEADLINE) if headline else [(name, RAFTMQ) for name in WORKLOADS]
-    found += [f"{'/'.join(key)}: not measured" for key in needed if key not in run.cells]
+    found += [f"{'/'.join(key)}: not measured" for key in PUBLISHED if key not in run.cells]
     if not run.programs[RAFTMQ]["commit"]:
         found.append("the programs were built with uncommitted changes")
     return found

@@ -59,17 +59,12 @@ def main():
     parser.add_argument("--nodes", type=int, nargs="+", default=[3, 6, 12])
     parser.add_argument("--rate", type=int, default=3000, help="sends of 1 KiB a second, in all")
     parser.add_argument("--seconds", type=int, default=30)
-    parser.add_argument("--publish", action="store_true", help="write performance.md")
     options = parser.parse_args()
     rows = collections.defaultdict(dict)
     for nodes in options.nodes:
         for figure, value in measure(nodes, options.rate, options.seconds):
             rows[figure][f"{nodes} nodes"] = value
-    if options.publish:
-        report.publish("spread", {figure: {name: [value] for name, value in row.items()}
-                                  for figure, row in rows.items()})
-    else:
-        print(report.table(rows))
+    print(report.table(rows))
 
 
 if __name__ == "__main__":

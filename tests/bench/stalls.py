@@ -60,7 +60,8 @@ class Crowd(contextlib.ExitStack):
         return send
 
 
-def apply_steadily(address: str, done: multiprocessing.Event, longest: multiprocessing.Value) -> None:
+def apply_steadily(address: str, done: multiprocessing.Event,
+                   longest: multiprocessing.Value) -> None:
     with Signed(address, "shop", timeout=60) as connection:
         while not done.is_set():
             for request in (lambda: connection.send(send_fields("steady", 0, {}), b"x" * 1024),

@@ -122,7 +122,7 @@ WORKLOADS = {
     "idle64": Workload("64 groups", Kind.IDLE, groups=64, length=1 / 3),
 }
 
-# The README's cells, which can be measured and published by themselves, and what each keeps safe.
+# The rows of the manual's table of transactions, and what each system keeps safe.
 HEADLINE = {
     ("stock-one", SINGLE): ("raftmq, one node", "on disk"),
     ("stock", APACHE): ("RocketMQ, one broker", "in memory"),
@@ -130,3 +130,4 @@ HEADLINE = {
     ("stock", RAFTMQ): ("raftmq's default: three groups, secured", "on 2 disks"),
     ("stock", APACHE_REPLICATED): ("RocketMQ, `SYNC_MASTER` and two slaves", "in 2 memories"),
 }
+PUBLISHED = [*HEADLINE, ("idle1", RAFTMQ), ("idle15", RAFTMQ), ("idle64", RAFTMQ)]

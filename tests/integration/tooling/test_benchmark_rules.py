@@ -19,7 +19,7 @@ from tests.bench.windows import (
     spread,
     warm_up,
 )
-from tests.bench.workloads import APACHE, BASELINE, KAFKA, RAFTMQ, WORKLOADS
+from tests.bench.workloads import APACHE, BASELINE, KAFKA, PUBLISHED, RAFTMQ, WORKLOADS
 
 MACHINE = {"processor": "Z80", "cores": 2, "memoryGiB": 8, "kernel": "6.1", "boot": "first"}
 
@@ -38,7 +38,8 @@ def cell(*rates, failed=0, usage=None, **changes):
 def whole_run():
     return Run(dict(MACHINE), {RAFTMQ: {"commit": "abc123", "digest": "1"}},
                [{"1 writer": 200}, {"1 writer": 300}, {"1 writer": 220}],
-               {(name, RAFTMQ): cell(900, 1000, 1200) for name in WORKLOADS})
+               {key: cell(900, 1000, 1200)
+                for key in [(name, RAFTMQ) for name in WORKLOADS] + PUBLISHED})
 
 
 def row(table, beginning):
@@ -102,9 +103,9 @@ class Publishing(unittest.TestCase):
         run = whole_run()
         self.assertEqual(objections(run), [])
         run.cells["txn", RAFTMQ] = cell(1, timing=Timing(measure=29))
-        del run.cells["pop", RAFTMQ]
+        del run.cells["idle1", RAFTMQ]
         run.programs[RAFTMQ]["commit"] = None
-        for reason in ("txn/raftmq3: shortened", "pop/raftmq3: not measured", "uncommitted"):
+        for reason in ("txn/raftmq3: shortened", "idle1/raftmq3: not measured", "uncommitted"):
             self.assertIn(reason, "\n".join(objections(run)))
 
     def test_a_run_continues_only_on_its_machine_and_with_its_programs(self):
@@ -174,7 +175,8 @@ class Tables(unittest.TestCase):
                 usage={"server_user": 4}, busiest_share=0.5, private_megabytes=70)
         self.assertEqual(row(stock_tables.headline(run), "RocketMQ, one broker")[2:],
                          ["8,000", "1", "50", "70"])
-        self.assertIn("stock/apache3: not measured", objections(run, headline=True))
+        del run.cells["stock", "apache3"]
+        self.assertIn("stock/apache3: not measured", objections(run))
         paced = stock_tables.paced(run, of_headline=True)
         self.assertEqual(row(paced, "Transactions | RocketMQ, one broker")[2:7],
                          ["1, 1", "0, 0", "0.60", "0.0", "2.0"])
