@@ -68,7 +68,7 @@ def plot(turns: Sequence[Turn], path: Path) -> None:
                               color=colour, fontsize=8)
     axes.set(yscale="log", xlim=(0, None), xlabel="Transactions a second",
              ylabel="p99 of a transaction, ms")
-    axes.set_title("From 1 to 256 senders; faint marks are single turns", loc="left", fontsize=10)
+    axes.set_title("From 1 to 256 senders; faint marks are single rounds", loc="left", fontsize=10)
     axes.xaxis.set_major_formatter(ticker.StrMethodFormatter("{x:,.0f}"))
     axes.yaxis.set_major_formatter(ticker.StrMethodFormatter("{x:,g}"))
     axes.yaxis.set_major_locator(ticker.LogLocator(subs=(1, 2, 5)))
