@@ -297,8 +297,8 @@ def history(options):
 
 def unfinished(options):
     return (run_kind(options, ["--unfinished"], 16, LEAST_OF_SPARING + LEAST_OF_LOSSES) or
-            run_kind(options, ["--unfinished", "--archive"], 4, LEAST_OF_SPARING) or
-            run_kind(options, ["--unfinished", "--history"], 4, LEAST_OF_SPARING))
+            run_kind(options, ["--unfinished", "--archive"], 12, LEAST_OF_SPARING) or
+            run_kind(options, ["--unfinished", "--history"], 12, LEAST_OF_SPARING))
 
 
 def archive(options):

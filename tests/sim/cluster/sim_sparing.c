@@ -104,7 +104,13 @@ void sim_sparing_check_needed(const struct ledger_group *group, const struct led
     // The leader may have decided at any time since the segment was complete.
     uint64_t complete = (queue->items[end - 1].position / SEGMENT_SIZE + 1) * SEGMENT_SIZE;
     bool needed = slice_equals_text(name_slice(&queue->topic), SIM_LITE_TOPIC);
-    for (size_t at = end; !needed && at-- > 0;) {
+    // History has no holes, so a full pack can end before the segment's message that is needed.
+    size_t last = end;
+    while (queue->packed > queue->first && last < queue->count &&
+           queue->items[last].position < complete) {
+        last++;
+    }
+    for (size_t at = last; !needed && at-- > 0;) {
         needed = queue->items[at].awaited_until >= complete ||
                  (at >= queue->first && ledger_work_awaits(group, queue, at));
     }
