@@ -28,15 +28,28 @@ class RecordChanges(unittest.TestCase):
 
     def join(self):
         self.cluster.join(4)
+        self.wait_node_4()
+
+    def wait_node_4(self):
         wait_for("node 4", lambda: "This was a dry run" in self.cluster.cli(
             "broker-group", "move", "broker-a", "--to", 4, "--dry-run", expect=None))
 
     def test_a_move_fails_with_its_target(self):
         cluster = self.cluster
         self.join()
-        cluster.kill(4)
-        move = cluster.json("broker-group", "move", "broker-a", "--from", 3, "--to", 4, "--no-wait",
-                            "--yes", expect=0)["operation"]
+
+        def move_to_a_dead_node():
+            """The plan is blocked if the controller notices the death first."""
+            cluster.kill(4)
+            plan = cluster.json("broker-group", "move", "broker-a", "--from", 3, "--to", 4,
+                                "--no-wait", "--yes")
+            if plan["blockers"]:
+                self.assertEqual(plan["blockers"], ["Node 4 is down."])
+                cluster.start(4)
+                self.wait_node_4()
+            return plan["operation"]
+
+        move = wait_for("a move to a dead node", move_to_a_dead_node)
         cluster.cli("node", "decommission", 4, "--yes", "--grace", 0)
         self.assertIn("failed: broker-a did not move: node 4 was decommissioned",
                       cluster.cli("operation", "wait", move, expect=1))
