@@ -4,7 +4,7 @@
     python3 -m tests.bench.curve --docs     writes the plot and the table of the last run
 
 Two of Apache's clusters do not fit into the memory together, so each takes turns with raftmq's two.
-It needs root, what tests.bench.compare needs, and the package python3-matplotlib for --docs."""
+It needs root, and what tests.bench.compare needs."""
 
 import argparse
 import contextlib
@@ -116,6 +116,7 @@ def main() -> None:
         run = json.loads(RESULTS.read_text())
         if not run["commit"]:
             sys.exit("the run was of uncommitted changes, so it cannot be published")
+        compare.output("deploy/install-packages", "plot")
         curve_report.publish(run["commit"], run["machine"], [Turn(*each) for each in run["turns"]])
         return
     if compare.INSIDE not in os.environ:
