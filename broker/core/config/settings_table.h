@@ -143,7 +143,7 @@
         "Time a request waits for a leader before it fails with SERVICE_NOT_AVAILABLE.")           \
     FIXED(uint32_t, connections_max, "maxConnections", CONFIG_INTEGER, "10000", 1, 1000000,        \
         "Most client connections per broker group. Unless set, it grows with memory and the open " \
-        "file limit, up to 65536.")                                                                \
+        "file limit, up to 65536, and a node's connections may take 60% of its memory.")           \
     FIXED(uint32_t, inflight_max, "maxInflight", CONFIG_INTEGER, "65536", 128, 1000000,            \
         "Most uncommitted operations per broker group.")                                           \
     FIXED(uint32_t, held_pulls_max, "maxHeldPulls", CONFIG_INTEGER, "100000", 0, 10000000,         \
