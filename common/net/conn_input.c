@@ -105,8 +105,20 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
     }
 }
 
+static bool has_handshake_input(const struct conn *conn)
+{
+    if (!conn->seen_bytes) {
+        return conn->tls != NULL && conn->in.size > 0 && conn->in.data[0] == TLS_CLIENT_HELLO;
+    }
+    return conn->encrypted.size > 0 && !tls_session_agreed(conn->session);
+}
+
 static void receive(struct conn *conn)
 {
+    if (has_handshake_input(conn) && conn_turn_defers_handshake(conn)) {
+        conn_update_reading(conn);
+        return;
+    }
     if (!conn->seen_bytes && conn->in.size > 0 && !begin(conn)) {
         return;
     }
@@ -136,7 +148,7 @@ static bool begin(struct conn *conn)
         conn_close(conn, STATUS_NOT_SUPPORTED);
         return false;
     }
-    if (encrypts && !tls_may_begin(conn->tls, uv_now(conn->tcp.loop))) {
+    if (encrypts && conn->share == NULL && !tls_may_begin(conn->tls, uv_now(conn->tcp.loop))) {
         uv_read_stop((uv_stream_t *)&conn->tcp);
         conn->reading = false;
         conn_flush_later(conn); // The next turn resumes.

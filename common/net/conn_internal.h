@@ -14,7 +14,8 @@ enum { CONN_HANDLE_COUNT = 3 };
 enum conn_input {
     CONN_FLOWING,
     CONN_AWAITS_TURN,
-    CONN_AWAITS_CLOSE, /* See conn_turn_defers_close(). */
+    CONN_AWAITS_CLOSE,     /* See conn_turn_defers_close(). */
+    CONN_AWAITS_HANDSHAKE, /* See conn_turn_defers_handshake(). */
     CONN_AWAITS_MEMORY,
     CONN_AWAITS_LOGIN,
     CONN_AWAITS_OWNER
@@ -119,6 +120,9 @@ bool conn_turn_defers_close(struct conn *conn, enum status why);
 /* Before a write. Returns true if this loop iteration has written enough: a later one then calls
  * conn_flush(). */
 bool conn_turn_defers_write(struct conn *conn);
+/* Before each step of a TLS handshake. Returns true if it has to wait: the caller then stops
+ * reading, and a later loop iteration calls conn_resume_input(). */
+bool conn_turn_defers_handshake(struct conn *conn);
 /* Bracket a request. False: it has to wait, and input resumes by itself. */
 bool conn_turn_begin(struct conn *conn);
 void conn_turn_end(struct conn *conn);

@@ -2,8 +2,8 @@
  * starve the others.
  *
  * - Time. One loop iteration serves requests for a few milliseconds. Connections with more requests
- *   wait, and the one that has been served least goes first, or the one with the shortest backlog
- * (conn_turns.c).
+ *   wait, and the one that has been served least goes first, or the one with the shortest backlog.
+ *   TLS handshakes get as much time again (conn_turns.c).
  * - Memory. Large unfinished frames and unread output each have a budget (conn_memory.c).
  * - Logins. Connections from an address with many failed logins are served slowly.
  *

@@ -34,6 +34,8 @@ struct conn_turns {
     struct heap waiting;   /* Those in CONN_AWAITS_TURN, by their served time, */
     struct heap shortest;  /* and by backlog_of(), if the share knows urgent requests. */
     struct heap hung_up;   /* Those in CONN_AWAITS_CLOSE. */
+    struct heap greeting;  /* Those in CONN_AWAITS_HANDSHAKE, newest first. */
+    struct conn *greeted;  /* The one of those that is being served. */
     size_t closes;         /* Closes in this loop iteration. */
     struct list unwritten; /* Those whose write was postponed, oldest first. */
     size_t writes;         /* Of new output in this loop iteration. */
@@ -76,6 +78,20 @@ static void serve_shortest(struct conn_turns *turns)
     }
 }
 
+/* Handshakes have time of their own, since a step takes several milliseconds with some curves and
+ * keys. The newest goes first: a node that connects during a storm does not wait for all of it,
+ * and a handshake that has begun ends before others begin. */
+static void serve_handshakes(struct conn_turns *turns)
+{
+    uint64_t end_ns = uv_hrtime() + ITERATION_NS;
+    do {
+        turns->greeted = CONTAINER_OF(heap_first(&turns->greeting), struct conn, in_line);
+        conn_turn_cancel(turns->greeted);
+        conn_resume_input(turns->greeted);
+    } while (turns->greeting.count > 0 && uv_hrtime() < end_ns);
+    turns->greeted = NULL;
+}
+
 static void on_iteration(uv_idle_t *idle)
 {
     struct conn_turns *turns = idle->data;
@@ -93,7 +109,12 @@ static void on_iteration(uv_idle_t *idle)
     }
     if (turns->waiting.count == 0 && turns->closes == 0 && list_empty(&turns->unwritten)) {
         turns->virtual_ns = turns->highest_ns;
-        uv_idle_stop(idle);
+        if (turns->greeting.count == 0) {
+            uv_idle_stop(idle);
+        }
+    }
+    if (turns->greeting.count > 0) {
+        serve_handshakes(turns);
     }
     if (turns->shortest.count > 0) {
         serve_shortest(turns);
@@ -121,6 +142,7 @@ static void on_closed(uv_handle_t *handle)
     heap_close(&turns->waiting);
     heap_close(&turns->shortest);
     heap_close(&turns->hung_up);
+    heap_close(&turns->greeting);
     free(turns);
 }
 
@@ -132,13 +154,31 @@ void conn_turns_close(struct conn_turns *turns)
 
 void conn_turn_cancel(struct conn *conn)
 {
-    if (conn->input == CONN_AWAITS_TURN || conn->input == CONN_AWAITS_CLOSE) {
-        struct conn_turns *turns = conn->share->turns;
-        heap_remove(conn->input == CONN_AWAITS_TURN ? &turns->waiting : &turns->hung_up,
-                    &conn->in_line);
-        heap_remove(&turns->shortest, &conn->turn.by_backlog);
-        conn->input = CONN_FLOWING;
+    if (conn->input == CONN_AWAITS_TURN) {
+        heap_remove(&conn->share->turns->waiting, &conn->in_line);
+        heap_remove(&conn->share->turns->shortest, &conn->turn.by_backlog);
+    } else if (conn->input == CONN_AWAITS_CLOSE) {
+        heap_remove(&conn->share->turns->hung_up, &conn->in_line);
+    } else if (conn->input == CONN_AWAITS_HANDSHAKE) {
+        heap_remove(&conn->share->turns->greeting, &conn->in_line);
+    } else {
+        return;
     }
+    conn->input = CONN_FLOWING;
+}
+
+bool conn_turn_defers_handshake(struct conn *conn)
+{
+    if (conn->share == NULL || conn->share->turns->greeted == conn) {
+        return false;
+    }
+    if (conn->input == CONN_FLOWING) {
+        struct conn_turns *turns = conn->share->turns;
+        uv_idle_start(&turns->next, on_iteration);
+        conn->input = CONN_AWAITS_HANDSHAKE;
+        heap_put(&turns->greeting, &conn->in_line, 0, UINT64_MAX - turns->sequence++);
+    }
+    return true;
 }
 
 bool conn_turn_defers_close(struct conn *conn, enum status why)

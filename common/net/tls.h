@@ -61,7 +61,8 @@ void tls_offer_http2(struct tls *tls);
 
 /* May another server's session begin in the turn of the loop that has this time? To agree with one
  * client takes up to a millisecond: with all of them at once, as after a failover, the loop would
- * do nothing else for longer than others wait for a heartbeat. Counts it if so. */
+ * do nothing else for longer than others wait for a heartbeat. Counts it if so.
+ * A conn_share does this by time instead. */
 bool tls_may_begin(struct tls *tls, uint64_t now_ms);
 
 /* One connection's, begun at this time of the loop. A client's has something to send at once. */

@@ -3,8 +3,10 @@
 
 #include "common/net/conn_share.h"
 #include "common/net/listener.h"
+#include "common/net/tls.h"
 
 #include <netinet/in.h>
+#include <openssl/ssl.h>
 #include <unistd.h>
 
 enum { LOOPBACK = 0x7F000001, CLIENTS_MAX = 300, MIB = 1024 * 1024, DEADLINE_MS = 60000 };
@@ -14,6 +16,9 @@ static struct server {
     uv_loop_t loop;
     struct listener listener;
     struct conn_share share;
+    struct tls *tls;
+    struct buf hello;
+    size_t sessions;
     int sockets[CLIENTS_MAX];
     struct conn *conns[CLIENTS_MAX];
     size_t socket_count;
@@ -59,7 +64,8 @@ static void on_close(struct conn *conn, enum status why)
 static void on_pending(struct listener *listener)
 {
     static const struct conn_events events = {on_command, on_close};
-    const struct conn_options options = {.events = &events, .share = &server.share};
+    const struct conn_options options = {
+        .events = &events, .share = &server.share, .tls = server.tls};
     struct conn *conn;
     assert_int_equal(conn_accept((uv_stream_t *)&listener->tcp, &options, &conn), STATUS_OK);
     server.conns[server.socket_count - 1] = conn;
@@ -118,6 +124,8 @@ static int teardown(void **state)
     listener_close(&server.listener);
     uv_run(&server.loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&server.loop), 0);
+    tls_free(server.tls);
+    buf_close(&server.hello);
     return 0;
 }
 
@@ -261,6 +269,92 @@ static void a_crowd_that_hangs_up_is_closed_in_several_iterations(void **state)
     }
 }
 
+static bool has_input(int client)
+{
+    return recv(client, (char[1]){0}, 1, MSG_PEEK | MSG_DONTWAIT) == 1;
+}
+
+/* OpenSSL calls this for each new session. */
+static void begin_slowly(void *session, void *value, CRYPTO_EX_DATA *data, int index, long number,
+                         void *context)
+{
+    (void)session, (void)value, (void)data, (void)index, (void)number, (void)context;
+    server.sessions++;
+    usleep(5000); // More than an iteration's budget, like a handshake with a large curve.
+}
+
+static void greet(int client)
+{
+    char why[TLS_WHY_SIZE];
+    struct tls *tls;
+    if (server.hello.size == 0) {
+        assert_int_equal(tls_new(&(struct tls_options){0}, &tls, why), STATUS_OK);
+        struct tls_session *session = tls_session_new(tls, 0);
+        buf_put_slice(&server.hello, buf_slice(tls_session_out(session)));
+        tls_session_free(session);
+        tls_free(tls);
+        server.sessions = 0;
+    }
+    assert_int_equal(write(client, server.hello.data, server.hello.size), server.hello.size);
+}
+
+static void greet_in_crowd(size_t crowd)
+{
+    char why[TLS_WHY_SIZE];
+    assert_int_equal(tls_new(&(struct tls_options){.server = true}, &server.tls, why), STATUS_OK);
+    size_t first = server.socket_count;
+    for (size_t i = 0; i < crowd; i++) {
+        dial();
+    }
+    for (size_t i = 0; i < crowd; i++) {
+        greet(server.sockets[first + i]);
+    }
+}
+
+static void slow_handshakes_take_turns_with_requests(void **state)
+{
+    (void)state;
+    enum { CROWD = 40 };
+    int light = dial();
+    greet_in_crowd(CROWD);
+    for (size_t turn = 1; turn <= CROWD / 2; turn++) {
+        put(light, LIGHT, 1);
+        uv_run(&server.loop, UV_RUN_NOWAIT);
+        assert_in_range(server.sessions, 0, turn);
+    }
+    assert_in_range(server.served[LIGHT], 1, CROWD / 2);
+    for (size_t i = 1; i <= CROWD; i++) {
+        RUN_UNTIL(has_input(server.sockets[i]));
+    }
+}
+
+static void a_handshake_does_not_wait_for_an_earlier_crowd(void **state)
+{
+    (void)state;
+    enum { CROWD = 200 };
+    greet_in_crowd(CROWD);
+    RUN_UNTIL(server.sessions > 0);
+    int late = dial();
+    greet(late);
+    RUN_UNTIL(has_input(late));
+    assert_in_range(server.sessions, 2, CROWD / 2);
+}
+
+static void a_connection_may_be_closed_while_its_handshake_waits(void **state)
+{
+    (void)state;
+    enum { CROWD = 40 };
+    greet_in_crowd(CROWD);
+    RUN_UNTIL(server.sessions > 0);
+    for (size_t i = 0; i < CROWD; i += 2) {
+        conn_close_in_turn(server.conns[i], STATUS_OK);
+    }
+    RUN_UNTIL(server.open == CROWD / 2);
+    for (size_t i = 1; i < CROWD; i += 2) {
+        RUN_UNTIL(has_input(server.sockets[i]));
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -270,9 +364,13 @@ int main(void)
         TEST(output_for_a_crowd_is_written_in_several_iterations),
         TEST(a_crowd_is_closed_in_turn_with_its_output_and_takes_no_more_input),
         TEST(a_crowd_that_hangs_up_is_closed_in_several_iterations),
+        TEST(slow_handshakes_take_turns_with_requests),
+        TEST(a_handshake_does_not_wait_for_an_earlier_crowd),
+        TEST(a_connection_may_be_closed_while_its_handshake_waits),
         TEST(unread_output_has_a_budget_that_is_taken_back),
         TEST(failed_logins_are_checked_slowly_and_others_go_on),
     };
     conn_block_sigpipe();
+    SSL_get_ex_new_index(0, NULL, begin_slowly, NULL, NULL);
     return cmocka_run_group_tests_name("conn_share", tests, NULL, NULL);
 }
