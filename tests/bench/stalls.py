@@ -11,6 +11,8 @@ import contextlib
 import json
 import multiprocessing
 import resource
+import socket
+import ssl
 import time
 from collections.abc import Callable, Iterator
 
@@ -23,6 +25,7 @@ from tests.testkit.codes import Request
 
 GROUP, CONNECTIONS, CONSUMER_GROUPS, QUEUES = "broker-a", 10000, 1000, 100
 HELD = 10  # Pulls of each connection, where there is no burst.
+HANDSHAKES = 2000  # Nearly as many as may be unauthenticated by default.
 AFTERMATH_SECONDS = 3
 
 
@@ -60,6 +63,26 @@ class Crowd(contextlib.ExitStack):
         return send
 
 
+@contextlib.contextmanager
+def handshakes(address: str) -> Iterator[Callable[[], None]]:
+    """Yields a function that begins TLS on many connections, and returns once all are answered."""
+    hello = ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        ssl.create_default_context().wrap_bio(ssl.MemoryBIO(), hello).do_handshake()
+    greeting = hello.read()
+    host, port = address.rsplit(":", 1)
+    with contextlib.ExitStack() as stack:
+        sockets = [stack.enter_context(socket.create_connection((host, int(port)), 60))
+                   for _ in range(HANDSHAKES)]
+
+        def begin() -> None:
+            for each in sockets:
+                each.sendall(greeting)
+            for each in sockets:
+                assert each.recv(1), "the broker closed a connection"
+        yield begin
+
+
 def apply_steadily(address: str, done: multiprocessing.Event,
                    longest: multiprocessing.Value) -> None:
     with Signed(address, "shop", timeout=60) as connection:
@@ -76,6 +99,7 @@ def apply_steadily(address: str, done: multiprocessing.Event,
 @contextlib.contextmanager
 def site(folder: str) -> Iterator[tuple[Cluster, TurnTimes]]:
     cluster = Cluster(secured=True, settings={"maxConnections": 2 * CONNECTIONS,
+                                              "authenticationTimeoutMs": 60000,
                                               "maxHeldPulls": 2 * CONNECTIONS * QUEUES})
     cluster.broker_program = f"{folder}/raftmq-broker"
     turns = TurnTimes(cluster)
@@ -114,6 +138,8 @@ def events(cluster: Cluster) -> Iterator[tuple[str, int, Callable[[], object]]]:
     """Each with the node that the application uses."""
     leader = cluster.wait_leader(GROUP)
     follower, other = (node for node in cluster.nodes if node != leader)
+    with handshakes(cluster.address(leader, GROUP)) as begin:
+        yield f"{HANDSHAKES:,} TLS handshakes begin", leader, begin
     with Crowd(cluster.address(leader, GROUP)) as crowd:
         yield "A million pulls arrive", leader, crowd.pulls(QUEUES)
         yield "Their connections close", leader, crowd.close
