@@ -260,10 +260,14 @@ class Copies(BackupTest):
             tool(cluster, *words, "--point", tool_json(cluster, *words, *options)["point"])
         for node in cluster.nodes:
             cluster.start(node)
+        # Plans of one second share an epoch, so a node notices only the entries, and exits.
+        contradicted = "contradicts an entry that is committed"
         wait_for("a node to reject the other", lambda: any(
-            words in cluster.log(1) + cluster.log(2) for words in (
-                "its data is of another lineage",
-                "contradicts an entry that is committed")))  # If both plans are of one second.
+            words in cluster.log(1) + cluster.log(2)
+            for words in ("its data is of another lineage", contradicted)))
+        for node in cluster.nodes:
+            if contradicted in cluster.log(node):
+                cluster.expect_failure(node)
 
 
 class TrimmedLog(BackupTest):
