@@ -154,6 +154,17 @@ void cluster_keys_install(SSL_CTX *context, struct cluster_keys *keys, bool serv
     SSL_CTX_set_cert_verify_callback(context, reject_certificate, NULL);
 }
 
+bool cluster_keys_named_in(const struct cluster_keys *keys, struct slice hello)
+{
+    bool found = false;
+    for (size_t i = 0; i < keys->count && !found; i++) {
+        uint8_t name[EVP_MAX_MD_SIZE];
+        fingerprint(keys->keys[i], name);
+        found = memmem(hello.data, hello.size, name, IDENTITY_SIZE) != NULL;
+    }
+    return found;
+}
+
 bool cluster_key_proved(const SSL *ssl)
 {
     // A resumed session proves the key: tickets and the session cache are off (tls.c), so nothing

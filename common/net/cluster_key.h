@@ -25,6 +25,9 @@ const char *cluster_keys_read(struct cluster_keys *keys, const char *path);
  * only a server that has the key. Borrows `keys` while the context has sessions. */
 void cluster_keys_install(SSL_CTX *context, struct cluster_keys *keys, bool server);
 
+/* Whether the bytes of a ClientHello contain a key's public identity. That proves nothing. */
+bool cluster_keys_named_in(const struct cluster_keys *keys, struct slice hello);
+
 /* Whether the peer has proved that it holds a key. */
 bool cluster_key_proved(const SSL *ssl);
 

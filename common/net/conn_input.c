@@ -105,17 +105,19 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
     }
 }
 
-static bool has_handshake_input(const struct conn *conn)
+/* The end of a handshake must not wait, because requests can follow it. Their client could give
+ * them up, and send later ones on another connection. */
+static bool has_deferrable_input(const struct conn *conn)
 {
     if (!conn->seen_bytes) {
         return conn->tls != NULL && conn->in.size > 0 && conn->in.data[0] == TLS_CLIENT_HELLO;
     }
-    return conn->encrypted.size > 0 && !tls_session_agreed(conn->session);
+    return conn->encrypted.size > 0 && !tls_session_sent_finished(conn->session);
 }
 
 static void receive(struct conn *conn)
 {
-    if (has_handshake_input(conn) && conn_turn_defers_handshake(conn)) {
+    if (has_deferrable_input(conn) && conn_turn_defers_handshake(conn)) {
         conn_update_reading(conn);
         return;
     }

@@ -27,6 +27,13 @@ enum {
     SHORTEST_MAX = 128, /* Connections that one loop iteration serves for their short backlog. */
 };
 
+/* The order in which waiting handshakes are served. */
+enum handshake_rank {
+    RANK_NODE,  /* A follower forwards the sends of all its clients. */
+    RANK_BEGUN, /* The work that it has taken is lost if its client gives up. */
+    RANK_NEW,   /* Newest first, because in a long line the oldest clients have given up. */
+};
+
 struct conn_turns {
     /* Starts each iteration's accounting. Active from the first request until an iteration begins
      * with no connection waiting. */
@@ -34,7 +41,7 @@ struct conn_turns {
     struct heap waiting;   /* Those in CONN_AWAITS_TURN, by their served time, */
     struct heap shortest;  /* and by backlog_of(), if the share knows urgent requests. */
     struct heap hung_up;   /* Those in CONN_AWAITS_CLOSE. */
-    struct heap greeting;  /* Those in CONN_AWAITS_HANDSHAKE, newest first. */
+    struct heap greeting;  /* Those in CONN_AWAITS_HANDSHAKE, by their rank. */
     struct conn *greeted;  /* The one of those that is being served. */
     size_t closes;         /* Closes in this loop iteration. */
     struct list unwritten; /* Those whose write was postponed, oldest first. */
@@ -79,8 +86,7 @@ static void serve_shortest(struct conn_turns *turns)
 }
 
 /* Handshakes have time of their own, since a step takes several milliseconds with some curves and
- * keys. The newest goes first: a node that connects during a storm does not wait for all of it,
- * and a handshake that has begun ends before others begin. */
+ * keys. */
 static void serve_handshakes(struct conn_turns *turns)
 {
     uint64_t end_ns = uv_hrtime() + ITERATION_NS;
@@ -167,6 +173,15 @@ void conn_turn_cancel(struct conn *conn)
     conn->input = CONN_FLOWING;
 }
 
+static enum handshake_rank rank_of(const struct conn *conn)
+{
+    if (tls_names_cluster_key(conn->tls,
+                              buf_slice(conn->session == NULL ? &conn->in : &conn->encrypted))) {
+        return RANK_NODE;
+    }
+    return conn->session == NULL ? RANK_NEW : RANK_BEGUN;
+}
+
 bool conn_turn_defers_handshake(struct conn *conn)
 {
     if (conn->share == NULL || conn->share->turns->greeted == conn) {
@@ -176,7 +191,10 @@ bool conn_turn_defers_handshake(struct conn *conn)
         struct conn_turns *turns = conn->share->turns;
         uv_idle_start(&turns->next, on_iteration);
         conn->input = CONN_AWAITS_HANDSHAKE;
-        heap_put(&turns->greeting, &conn->in_line, 0, UINT64_MAX - turns->sequence++);
+        enum handshake_rank rank = rank_of(conn);
+        uint64_t arrival = turns->sequence++;
+        heap_put(&turns->greeting, &conn->in_line, rank,
+                 rank == RANK_NEW ? UINT64_MAX - arrival : arrival);
     }
     return true;
 }

@@ -366,6 +366,11 @@ bool tls_may_begin(struct tls *tls, uint64_t now_ms)
     return true;
 }
 
+bool tls_names_cluster_key(const struct tls *tls, struct slice hello)
+{
+    return cluster_keys_named_in(&tls->keys, hello);
+}
+
 void tls_offer_http2(struct tls *tls)
 {
     tls->http2 = true;
@@ -534,6 +539,12 @@ const char *tls_session_rejection(const struct tls_session *session)
 bool tls_session_agreed(const struct tls_session *session)
 {
     return session->agreed;
+}
+
+bool tls_session_sent_finished(const struct tls_session *session)
+{
+    uint8_t unused;
+    return session->agreed || SSL_get_finished(session->ssl, &unused, 0) > 0;
 }
 
 bool tls_session_send(struct tls_session *session, struct slice said)

@@ -65,6 +65,9 @@ void tls_offer_http2(struct tls *tls);
  * A conn_share does this by time instead. */
 bool tls_may_begin(struct tls *tls, uint64_t now_ms);
 
+/* Whether these bytes of a handshake claim to come from a node of the cluster. */
+bool tls_names_cluster_key(const struct tls *tls, struct slice hello);
+
 /* One connection's, begun at this time of the loop. A client's has something to send at once. */
 struct tls_session *tls_session_new(struct tls *tls, uint64_t now_ms);
 /* The same for a client that has dialed `server`, which serves for SNI and `verify_host`. */
@@ -90,6 +93,10 @@ const char *tls_session_rejection(const struct tls_session *session);
 
 /* Have the sides agreed? Before that neither has said anything. */
 bool tls_session_agreed(const struct tls_session *session);
+
+/* Whether our part of the handshake is complete. A TLS 1.3 client sends its requests from then on,
+ * before the server has agreed. */
+bool tls_session_sent_finished(const struct tls_session *session);
 
 /* Encrypt all of it; false, and nothing is taken, as long as the sides have not agreed. */
 bool tls_session_send(struct tls_session *session, struct slice said);

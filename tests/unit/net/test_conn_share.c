@@ -4,6 +4,7 @@
 #include "common/net/conn_share.h"
 #include "common/net/listener.h"
 #include "common/net/tls.h"
+#include "tests/support/temp_directory.h"
 
 #include <netinet/in.h>
 #include <openssl/ssl.h>
@@ -283,12 +284,18 @@ static void begin_slowly(void *session, void *value, CRYPTO_EX_DATA *data, int i
     usleep(5000); // More than an iteration's budget, like a handshake with a large curve.
 }
 
-static void greet(int client)
+static struct tls *tls_with(struct tls_options options)
 {
     char why[TLS_WHY_SIZE];
     struct tls *tls;
+    assert_int_equal(tls_new(&options, &tls, why), STATUS_OK);
+    return tls;
+}
+
+static void greet(int client)
+{
     if (server.hello.size == 0) {
-        assert_int_equal(tls_new(&(struct tls_options){0}, &tls, why), STATUS_OK);
+        struct tls *tls = tls_with((struct tls_options){0});
         struct tls_session *session = tls_session_new(tls, 0);
         buf_put_slice(&server.hello, buf_slice(tls_session_out(session)));
         tls_session_free(session);
@@ -300,8 +307,9 @@ static void greet(int client)
 
 static void greet_in_crowd(size_t crowd)
 {
-    char why[TLS_WHY_SIZE];
-    assert_int_equal(tls_new(&(struct tls_options){.server = true}, &server.tls, why), STATUS_OK);
+    if (server.tls == NULL) {
+        server.tls = tls_with((struct tls_options){.server = true});
+    }
     size_t first = server.socket_count;
     for (size_t i = 0; i < crowd; i++) {
         dial();
@@ -355,6 +363,95 @@ static void a_connection_may_be_closed_while_its_handshake_waits(void **state)
     }
 }
 
+static void send_output(int client, struct tls_session *session)
+{
+    struct buf *out = tls_session_out(session);
+    assert_int_equal(write(client, out->data, out->size), out->size);
+    buf_clear(out);
+}
+
+/* Lets a crowd greet the server after `client` has written, but before the server reads either. */
+static void write_before_crowd(int client, struct slice bytes, size_t crowd)
+{
+    size_t first = server.socket_count;
+    for (size_t i = 0; i < crowd; i++) {
+        dial();
+    }
+    assert_int_equal(write(client, bytes.data, bytes.size), bytes.size);
+    for (size_t i = 0; i < crowd; i++) {
+        greet(server.sockets[first + i]);
+    }
+    server.sessions = 0;
+}
+
+static void a_request_sent_with_the_end_of_a_handshake_does_not_wait(void **state)
+{
+    (void)state;
+    enum { CROWD = 40 };
+    server.tls = tls_with((struct tls_options){.server = true});
+    struct tls *tls = tls_with((struct tls_options){0});
+    struct tls_session *session = tls_session_new(tls, 0);
+    struct buf said = {0};
+    int client = dial();
+    while (!tls_session_agreed(session)) {
+        uint8_t received[4096];
+        char why[TLS_WHY_SIZE];
+        send_output(client, session);
+        RUN_UNTIL(has_input(client));
+        size_t size = (size_t)read(client, received, sizeof received);
+        assert_int_equal(tls_session_receive(session, slice_of(received, size), &said, why),
+                         STATUS_OK);
+    }
+    struct command request;
+    command_init_request(&request, LIGHT, 1);
+    command_encode(&request, &said);
+    assert_true(tls_session_send(session, buf_slice(&said)));
+    write_before_crowd(client, buf_slice(tls_session_out(session)), CROWD);
+    RUN_UNTIL(server.served[LIGHT] == 1);
+    assert_in_range(server.sessions, 0, CROWD / 2);
+    buf_close(&said);
+    tls_session_free(session);
+    tls_free(tls);
+}
+
+static void a_handshake_that_has_begun_goes_before_later_ones(void **state)
+{
+    (void)state;
+    enum { CROWD = 40, BEGINNING = 10 };
+    greet_in_crowd(1);
+    RUN_UNTIL(server.sessions == 1);
+    int client = dial();
+    assert_int_equal(write(client, server.hello.data, BEGINNING), BEGINNING);
+    RUN_UNTIL(server.sessions == 2);
+    write_before_crowd(client, slice_from(buf_slice(&server.hello), BEGINNING), CROWD);
+    RUN_UNTIL(has_input(client));
+    assert_in_range(server.sessions, 0, CROWD / 2);
+}
+
+static void a_node_goes_before_later_clients(void **state)
+{
+    (void)state;
+    enum { CROWD = 40 };
+    struct temp_directory directory;
+    char key[PATH_MAX];
+    temp_directory_make(&directory);
+    snprintf(key, sizeof key, "%s/key", directory.path);
+    FILE *file = fopen(key, "w");
+    assert_non_null(file);
+    fprintf(file, "%064d\n", 1);
+    assert_int_equal(fclose(file), 0);
+    server.tls = tls_with((struct tls_options){.server = true, .cluster_key_file = key});
+    struct tls *tls = tls_with((struct tls_options){.cluster_key_file = key});
+    struct tls_session *session = tls_session_new(tls, 0);
+    int node = dial();
+    write_before_crowd(node, buf_slice(tls_session_out(session)), CROWD);
+    RUN_UNTIL(has_input(node));
+    assert_in_range(server.sessions, 1, CROWD / 2);
+    tls_session_free(session);
+    tls_free(tls);
+    temp_directory_remove(&directory);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -367,6 +464,9 @@ int main(void)
         TEST(slow_handshakes_take_turns_with_requests),
         TEST(a_handshake_does_not_wait_for_an_earlier_crowd),
         TEST(a_connection_may_be_closed_while_its_handshake_waits),
+        TEST(a_request_sent_with_the_end_of_a_handshake_does_not_wait),
+        TEST(a_handshake_that_has_begun_goes_before_later_ones),
+        TEST(a_node_goes_before_later_clients),
         TEST(unread_output_has_a_budget_that_is_taken_back),
         TEST(failed_logins_are_checked_slowly_and_others_go_on),
     };
