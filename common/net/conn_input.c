@@ -32,9 +32,16 @@ static bool listens(const struct conn *conn)
                                conn_out_size(conn) <= CONN_OUT_PAUSE);
 }
 
+/* A waiting handshake is still read, so that a client that gives up frees its place. */
+static bool watches_for_close(const struct conn *conn)
+{
+    return conn->input == CONN_AWAITS_HANDSHAKE &&
+           conn->in.size + conn->encrypted.size < TLS_RECORD_MAX;
+}
+
 void conn_update_reading(struct conn *conn)
 {
-    bool want = conn->open && !conn->closing && listens(conn);
+    bool want = conn->open && !conn->closing && (listens(conn) || watches_for_close(conn));
     if (want && !conn->reading) {
         conn->reading = uv_read_start((uv_stream_t *)&conn->tcp, on_alloc, on_read) == 0;
         if (!conn->reading) {
@@ -57,11 +64,16 @@ static void release_empty_buffers(struct conn *conn)
     }
 }
 
+void conn_take_input(struct conn *conn)
+{
+    receive(conn);
+    release_empty_buffers(conn);
+}
+
 void conn_resume_input(struct conn *conn)
 {
     if (!conn->closing && !conn->reading) {
-        receive(conn);
-        release_empty_buffers(conn);
+        conn_take_input(conn);
     }
 }
 
@@ -85,6 +97,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
     }
     if (size < 0) {
         enum status why = size == UV_EOF ? STATUS_OK : STATUS_CONNECTION_LOST;
+        conn_turn_cancel(conn);
         if (conn_turn_defers_close(conn, why)) {
             conn_update_reading(conn);
             release_empty_buffers(conn);

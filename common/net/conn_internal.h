@@ -120,8 +120,8 @@ bool conn_turn_defers_close(struct conn *conn, enum status why);
 /* Before a write. Returns true if this loop iteration has written enough: a later one then calls
  * conn_flush(). */
 bool conn_turn_defers_write(struct conn *conn);
-/* Before a step of a TLS handshake. Returns true if it has to wait: the caller then stops
- * reading, and a later loop iteration calls conn_resume_input(). */
+/* Before a step of a TLS handshake. Returns true if it has to wait: a later loop iteration then
+ * calls conn_take_input(). */
 bool conn_turn_defers_handshake(struct conn *conn);
 /* Bracket a request. False: it has to wait, and input resumes by itself. */
 bool conn_turn_begin(struct conn *conn);
@@ -152,6 +152,8 @@ void conn_update_reading(struct conn *conn);
 /* Output has left: frames may have waited for that. They come first, then the socket is read again.
  */
 void conn_resume_input(struct conn *conn);
+/* Works on the bytes that have been read. The connection must not be closing. */
+void conn_take_input(struct conn *conn);
 
 /* Close, since the socket has ended or failed. The owner of a connection that we made is told that
  * it failed to connect as long as nothing can have been sent. */

@@ -31,7 +31,7 @@ enum {
 enum handshake_rank {
     RANK_NODE,  /* A follower forwards the sends of all its clients. */
     RANK_BEGUN, /* The work that it has taken is lost if its client gives up. */
-    RANK_NEW,   /* Newest first, because in a long line the oldest clients have given up. */
+    RANK_NEW,   /* Newest first, because in a long line the oldest are about to give up. */
 };
 
 struct conn_turns {
@@ -93,7 +93,7 @@ static void serve_handshakes(struct conn_turns *turns)
     do {
         turns->greeted = CONTAINER_OF(heap_first(&turns->greeting), struct conn, in_line);
         conn_turn_cancel(turns->greeted);
-        conn_resume_input(turns->greeted);
+        conn_take_input(turns->greeted);
     } while (turns->greeting.count > 0 && uv_hrtime() < end_ns);
     turns->greeted = NULL;
 }

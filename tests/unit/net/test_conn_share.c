@@ -363,6 +363,19 @@ static void a_connection_may_be_closed_while_its_handshake_waits(void **state)
     }
 }
 
+static void a_client_that_gives_up_leaves_the_line_of_handshakes(void **state)
+{
+    (void)state;
+    enum { CROWD = 200 };
+    greet_in_crowd(CROWD);
+    RUN_UNTIL(server.sessions > 0);
+    for (size_t i = 0; i < CROWD; i++) {
+        shutdown(server.sockets[i], SHUT_WR);
+    }
+    RUN_UNTIL(server.open == 0);
+    assert_in_range(server.sessions, 1, CROWD / 2);
+}
+
 static void send_output(int client, struct tls_session *session)
 {
     struct buf *out = tls_session_out(session);
@@ -464,6 +477,7 @@ int main(void)
         TEST(slow_handshakes_take_turns_with_requests),
         TEST(a_handshake_does_not_wait_for_an_earlier_crowd),
         TEST(a_connection_may_be_closed_while_its_handshake_waits),
+        TEST(a_client_that_gives_up_leaves_the_line_of_handshakes),
         TEST(a_request_sent_with_the_end_of_a_handshake_does_not_wait),
         TEST(a_handshake_that_has_begun_goes_before_later_ones),
         TEST(a_node_goes_before_later_clients),
