@@ -36,6 +36,7 @@ from tests.testkit.hosts.linux_roots import (
 )
 from tests.testkit.hosts.network import Network
 from tests.testkit.paths import ROOT, TESTS
+from tests.testkit.servers import stop_all
 
 PREFIX = "/opt/any place"
 DEBIAN_CAS = "/etc/ssl/certs/ca-certificates.crt"
@@ -62,7 +63,8 @@ class Platform(unittest.TestCase):
             "--bin", root.bin, *options))
 
     def start_dev(self, root, *options):
-        self.host.start(root.bin / "raftmq", "dev", "-N1", "-d/dev-data", *options)
+        dev = self.host.start(root.bin / "raftmq", "dev", "-N1", "-d/dev-data", *options)
+        self.addCleanup(stop_all, [dev])  # Before its root is deleted.
         wait_for("raftmq dev", lambda: "Ready." in self.host.log.read_text(), 120)
 
     def assert_contents_are_listed(self, prefix):
