@@ -61,7 +61,8 @@ class Packages(unittest.TestCase):
     def assert_transaction_survives(self, dev, raftmq, client):
         host = self.host
         cluster = host.start(*dev)
-        wait_for("raftmq dev", lambda: "Ready." in host.log.read_text(), 900)
+        wait_for("raftmq dev", lambda: "Ready." in host.log.read_text() or cluster.poll(), 900)
+        self.assertIsNone(cluster.poll())
         host.run(*raftmq, "topic", "create", "Pay")
         with subprocess.Popen([*host.prefix, *client], stdin=subprocess.PIPE,
                               stdout=subprocess.PIPE, bufsize=0) as application:
@@ -127,7 +128,8 @@ class Packages(unittest.TestCase):
     def test_clone(self):
         clone = self.root / "clone"
         run("git", "clone", f"file://{ROOT}", clone)
-        run(clone / "deploy/build")
+        # Otherwise the clone would use this checkout's libraft, and deploy/dev would lack one.
+        run("env", "--unset=PKG_CONFIG_PATH", clone / "deploy/build")
         run("cmake", "--install", clone / "build/release", "--prefix", self.root / "prefix")
         (self.root / "CMakeLists.txt").write_text(CMAKE_PROJECT)
         run("sh", "-ec", "cmake -GNinja -Bout -DCMAKE_PREFIX_PATH=$PWD/prefix; ninja -Cout",
