@@ -65,7 +65,11 @@ void checkpointer_tick(struct checkpointer *checkpointer)
         begin(checkpointer, true);
         return;
     }
-    if (machine_applied_index(checkpointer->machine) == checkpointer->written_index) {
+    // A store finds the deletions of its last run only at its first write, and a full group that
+    // rejects all sends may never have anything to write.
+    bool has_written = checkpointer->batch_index == checkpointer->written_index;
+    if (machine_applied_index(checkpointer->machine) == checkpointer->written_index &&
+        (has_written || !checkpointer->short_of_space)) {
         return;
     }
     bool large = machine_checkpoint_due(checkpointer->machine, checkpointer->size_max);

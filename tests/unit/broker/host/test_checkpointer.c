@@ -151,6 +151,18 @@ static void a_checkpoint_without_room_waits_and_is_written_later(void **state)
     machine_close(again);
 }
 
+static void an_idle_store_that_is_short_of_space_is_written_once(void **state)
+{
+    (void)state;
+    pass(FLUSHED_AFTER_MS);
+    assert_int_equal(scene.durable_count, 0);
+    scene.checkpointer.short_of_space = true;
+    pass(FLUSHED_AFTER_MS);
+    assert_int_equal(scene.durable_count, 1);
+    pass(FLUSHED_AFTER_MS);
+    assert_int_equal(scene.durable_count, 1);
+}
+
 static void a_stop_does_not_wait_for_room(void **state)
 {
     (void)state;
@@ -241,6 +253,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SCENE_TEST(a_checkpoint_without_room_waits_and_is_written_later),
+        SCENE_TEST(an_idle_store_that_is_short_of_space_is_written_once),
         SCENE_TEST(a_stop_does_not_wait_for_room),
         SCENE_TEST(a_stop_that_finds_room_takes_a_last_checkpoint),
         SCENE_TEST(a_store_found_damaged_gets_no_more_checkpoints),
