@@ -58,6 +58,14 @@ bool tls_may_begin(struct tls *tls, uint64_t now_ms)
     return tls->begun++ < TLS_BEGIN_MAX;
 }
 
+/* A simulated hello names no key, so nodes wait like clients. */
+bool tls_names_cluster_key(const struct tls *tls, struct slice hello)
+{
+    (void)tls;
+    (void)hello;
+    return false;
+}
+
 static void say_hello(struct tls_session *session)
 {
     const uint8_t hello[HELLO_SIZE] = {0x16, 0x03, 0x01, 0x00, 0x01, session->tls->has_key};
@@ -143,6 +151,12 @@ const char *tls_session_rejection(const struct tls_session *session)
 }
 
 bool tls_session_agreed(const struct tls_session *session)
+{
+    return session->agreed;
+}
+
+/* A simulated server's response to the hello ends the handshake. */
+bool tls_session_sent_finished(const struct tls_session *session)
 {
     return session->agreed;
 }
