@@ -58,12 +58,9 @@ bool tls_may_begin(struct tls *tls, uint64_t now_ms)
     return tls->begun++ < TLS_BEGIN_MAX;
 }
 
-/* A simulated hello names no key, so nodes wait like clients. */
 bool tls_names_cluster_key(const struct tls *tls, struct slice hello)
 {
-    (void)tls;
-    (void)hello;
-    return false;
+    return tls->has_key && hello.size > AT_KEY && hello.data[AT_KEY] != 0;
 }
 
 static void say_hello(struct tls_session *session)
