@@ -24,6 +24,7 @@ static struct server {
     struct conn *conns[CLIENTS_MAX];
     size_t socket_count;
     size_t open;
+    enum status last_close;
     size_t served[WRONG_SECRET + 1];
     size_t heavy_before_light;
     size_t rejected;
@@ -58,7 +59,7 @@ static void on_command(struct conn *conn, const struct command *command, struct 
 static void on_close(struct conn *conn, enum status why)
 {
     (void)conn;
-    (void)why;
+    server.last_close = why;
     server.open--;
 }
 
@@ -427,6 +428,43 @@ static void a_request_sent_with_the_end_of_a_handshake_does_not_wait(void **stat
     tls_free(tls);
 }
 
+/* In TLS 1.2 the client finishes first, so the server's handshake is still open after its answer.
+ * The reset arrives with `records`. Returns why the server closed. */
+static enum status reset_tls_1_2_after(struct slice records)
+{
+    server.tls = tls_with((struct tls_options){.server = true});
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION);
+    SSL *ssl = SSL_new(context);
+    int client = dial();
+    SSL_set_bio(ssl, BIO_new(BIO_s_mem()), BIO_new_socket(client, BIO_NOCLOSE));
+    assert_int_equal(SSL_get_error(ssl, SSL_connect(ssl)), SSL_ERROR_WANT_READ);
+    SSL_free(ssl);
+    SSL_CTX_free(context);
+    RUN_UNTIL(has_input(client));
+    assert_int_equal(write(client, records.data, records.size), records.size);
+    close(server.sockets[--server.socket_count]); // With unread input, this resets.
+    RUN_UNTIL(server.open == 0);
+    return server.last_close;
+}
+
+static void a_client_that_rejects_the_certificate_is_heard(void **state)
+{
+    (void)state;
+    const uint8_t alert[] = {SSL3_RT_ALERT, 3, 3, 0, 2, SSL3_AL_FATAL, TLS1_AD_UNKNOWN_CA};
+    assert_int_equal(reset_tls_1_2_after(slice_of(alert, sizeof alert)), STATUS_CONNECT_FAILED);
+}
+
+/* OpenSSL cannot send a request before the server's Finished. The server's TLS rejects these
+ * records, which shows that it was given them at once. */
+static void data_sent_with_false_start_does_not_wait(void **state)
+{
+    (void)state;
+    const uint8_t records[] = {SSL3_RT_CHANGE_CIPHER_SPEC, 3, 3, 0, 1, 1,
+                               SSL3_RT_APPLICATION_DATA,   3, 3, 0, 1, 0};
+    assert_int_equal(reset_tls_1_2_after(slice_of(records, sizeof records)), STATUS_CONNECT_FAILED);
+}
+
 static void a_handshake_that_has_begun_goes_before_later_ones(void **state)
 {
     (void)state;
@@ -479,6 +517,8 @@ int main(void)
         TEST(a_connection_may_be_closed_while_its_handshake_waits),
         TEST(a_client_that_gives_up_leaves_the_line_of_handshakes),
         TEST(a_request_sent_with_the_end_of_a_handshake_does_not_wait),
+        TEST(a_client_that_rejects_the_certificate_is_heard),
+        TEST(data_sent_with_false_start_does_not_wait),
         TEST(a_handshake_that_has_begun_goes_before_later_ones),
         TEST(a_node_goes_before_later_clients),
         TEST(unread_output_has_a_budget_that_is_taken_back),
