@@ -5,10 +5,12 @@ last run instead of building it again.
 """
 
 import dataclasses
+import fcntl
 import functools
 import json
 import os
 import shutil
+import uuid
 from pathlib import Path
 
 from tests.testkit.cluster import BINARIES
@@ -52,10 +54,7 @@ def make_base():
     shutil.rmtree(root)
 
 
-@functools.cache
-def built_image():
-    from_debian("buildah", "debootstrap")
-    root = STORE / "unpacked"
+def build(root):
     if not exists(BASE):
         make_base()
     if os.environ.get("RAFTMQ_KEEP_IMAGE") != "1" or not exists(NAME):
@@ -65,6 +64,21 @@ def built_image():
                 "--output", f"type=local,dest={root}", ROOT)
         buildah("rmi", "--prune")
     root.chmod(0o755)  # buildah leaves it to root alone.
+
+
+@functools.cache
+def built_image():
+    """The workers of one test run share one build, because a second would delete the files of
+    containers that are running."""
+    from_debian("buildah", "debootstrap")
+    root, built_for = STORE / "unpacked", STORE / "built-for"
+    this_run = os.environ.get("PYTEST_XDIST_TESTRUNUID") or uuid.uuid4().hex
+    STORE.mkdir(parents=True, exist_ok=True)
+    with open(STORE / "lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not built_for.exists() or built_for.read_text() != this_run:
+            build(root)
+            built_for.write_text(this_run)
     return Image(root, json.loads(buildah("inspect", "--type=image", NAME))["Docker"]["config"], {})
 
 
