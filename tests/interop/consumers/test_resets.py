@@ -106,7 +106,9 @@ def test_a_lite_pull_consumer_ends_a_replay_only_when_it_has_polled_it(start_clu
     cluster = start_cluster()
     cluster.create_topic("T", 2)
     send(cluster, 30)
-    with java("5.5.0", cluster) as client:
+    # The client has a callback thread for each processor. A question from the broker and one from
+    # this test can each take one, and both need another for the offsets that they look up.
+    with java("5.5.0", cluster, options=["-XX:ActiveProcessorCount=3"]) as client:
         def finish():
             wait_for("message 29", lambda: "broker-a:0:29:" in client("litepoll", "L", 500), 60)
             client("litesave", "L", "T", "broker-a:0")
