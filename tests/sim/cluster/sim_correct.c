@@ -8,6 +8,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "tests/sim/cluster/sim_exclusions.h"
+#include "tests/sim/cluster/sim_faults.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_story.h"
@@ -17,6 +18,7 @@
 
 enum {
     CHECK_MAX_DEFAULT = 15,
+    LOCK_LEASE_DEFAULT_MS = 60000,
     /* A transaction can use this many checks while faults last, and get no response to any. */
     CHECKS_IN_CHAOS = 6,
     DIAGNOSES = 3,
@@ -71,6 +73,8 @@ void sim_correct_freeze_one(const struct sim_plan *plan)
 static uint64_t diagnoses;
 /* A broker group without message digests cannot prove a twin to an upgraded one (decision 0083). */
 static bool began_without_digests;
+/* The default findingDelayMs outlasts a dead consumer's queue locks. The simulator's does not. */
+static uint64_t takeover_ms;
 
 static void ask_replica(struct raftmq_client *client, size_t node, size_t group, json_t *reports)
 {
@@ -119,6 +123,7 @@ static void doctor_main(void *argument)
 {
     (void)argument;
     struct raftmq_client *client = story_client_new();
+    sim_sleep(takeover_ms * SIM_MS);
     // What went wrong during the faults stays reported for one findingDelayMs.
     while (diagnoses < DIAGNOSES) {
         sim_sleep((uint64_t)(SIM_CORRECT_FINDING_DELAY_MS + 500) * SIM_MS);
@@ -152,6 +157,9 @@ uint64_t sim_correct_audit(const struct sim_plan *plan, const struct sim_excused
     }
     diagnoses = 0;
     began_without_digests = plan->level != 0 && !LEVEL_HAS(plan->level, CAPABILITY_SAME_MESSAGE);
+    bool has_dead_locks =
+        plan->orderly_consumers > 0 && sim_faults_counts()[SIM_FAULT_KILL_CLIENT] > 0;
+    takeover_ms = has_dead_locks ? LOCK_LEASE_DEFAULT_MS : 0;
     has_left = false;
     sim_process_start(sim_host_new("doctor", STORY_CLIENT_ADDRESS), doctor_main, NULL,
                       on_doctor_death, NULL);
