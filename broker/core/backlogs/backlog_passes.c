@@ -39,6 +39,13 @@ static void finish(struct broker *broker, struct pass *pass)
     go_to(pass, PASS_IDLE);
 }
 
+/* An entry gets its time when it is proposed, and a pass sees it only once it is applied. */
+static uint64_t applied_until_ms(const struct broker *broker)
+{
+    return list_empty(&broker->proposer.proposed) ? broker_now_ms(broker)
+                                                  : machine_clock_ms(broker->machine);
+}
+
 static void clear(struct broker *broker, struct pass *pass)
 {
     struct backlog_account *account = pass->next;
@@ -53,7 +60,7 @@ static void clear(struct broker *broker, struct pass *pass)
         account->limits.due = machine_segment_newest(broker->machine) * SEGMENT_SIZE;
     }
     pass->began_ms = now_ms(broker);
-    pass->began_log_ms = u64_max(1, broker_now_ms(broker));
+    pass->began_log_ms = u64_max(1, applied_until_ms(broker));
     go_to(pass, pass->first_step);
 }
 

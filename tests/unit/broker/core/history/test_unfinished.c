@@ -167,6 +167,28 @@ static void so_does_a_log_that_only_its_size_limits(void **state)
     expect_thirty_days();
 }
 
+/* History expires by age only up to the time that the account covers. */
+static void the_account_does_not_cover_a_message_that_waits_for_its_commit(void **state)
+{
+    (void)state;
+    struct broker *broker = &scene.leader->broker;
+    scene_send("T", "", "one");
+    commit("G", "T", "1");
+    scene_advance(3 * RETENTION_PERIOD_MS);
+    send_message(scene.client, 1, "T", "", slice_text("two"));
+    harness_turn(scene.harness);
+    uint64_t logged_ms = broker_now_ms(broker);
+    for (uint64_t passed = 0; passed < 3 * RETENTION_PERIOD_MS; passed += BROKER_TICK_MS) {
+        scene.harness->now_ms += BROKER_TICK_MS;
+        broker_tick(broker);
+        harness_turn(scene.harness);
+    }
+    assert_in_range(backlogs_known_ms(broker), 1, logged_ms);
+    scene_advance(3 * RETENTION_PERIOD_MS);
+    assert_true(backlogs_known_ms(broker) > logged_ms);
+    assert_int_equal(backlogs_floor(broker, scene_queue("T")), 1);
+}
+
 static void a_full_disk_spares_a_small_backlog(void **state)
 {
     (void)state;
@@ -531,6 +553,7 @@ int main(void)
         ON(nothing_is_written_for_finished_or_unwanted_messages),
         ON(a_trim_by_age_spares_for_thirty_days),
         ON(so_does_one_with_an_archive),
+        ON(the_account_does_not_cover_a_message_that_waits_for_its_commit),
         ON(so_does_tiered_history),
         ON(so_does_a_log_that_only_its_size_limits),
         ON(a_full_disk_spares_a_small_backlog),
