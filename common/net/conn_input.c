@@ -4,10 +4,7 @@
 enum {
     READ_SIZE_MIN = 16 * 1024,  /* Of the read buffer to begin with, */
     READ_SIZE_MAX = 256 * 1024, /* and the size it grows to when reads fill it. */
-    TLS_ALERT = 0x15,
     TLS_CLIENT_HELLO = 0x16,
-    TLS_APPLICATION_DATA = 0x17,
-    TLS_RECORD_HEADER_SIZE = 5, /* Type, version, and two bytes of length. */
     TLS_RECORD_MAX = 16 * 1024,
 };
 
@@ -121,27 +118,14 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
     }
 }
 
-static bool has_alert_or_data(struct slice records)
-{
-    for (size_t at = 0; at + TLS_RECORD_HEADER_SIZE <= records.size;) {
-        const uint8_t *header = records.data + at;
-        if (header[0] == TLS_ALERT || header[0] == TLS_APPLICATION_DATA) {
-            return true;
-        }
-        at += TLS_RECORD_HEADER_SIZE + (size_t)(header[3] << 8 | header[4]);
-    }
-    return false;
-}
-
-/* Only the handshake itself may wait. A request that waited could be given up, and then be stored
- * after later ones from another connection. An alert that waited would be lost with the close. */
+/* Only a client's hello waits, because a request or an alert can follow any later record. The
+ * request could be stored after later ones from another connection, and the alert could be lost. */
 static bool has_deferrable_input(const struct conn *conn)
 {
     if (!conn->seen_bytes) {
         return conn->tls != NULL && conn->in.size > 0 && conn->in.data[0] == TLS_CLIENT_HELLO;
     }
-    return conn->encrypted.size > 0 && !tls_session_sent_finished(conn->session) &&
-           !has_alert_or_data(buf_slice(&conn->encrypted));
+    return conn->encrypted.size > 0 && tls_session_awaits_hello(conn->session);
 }
 
 static void receive(struct conn *conn)
@@ -149,9 +133,6 @@ static void receive(struct conn *conn)
     if (has_deferrable_input(conn) && conn_turn_defers_handshake(conn)) {
         conn_update_reading(conn);
         return;
-    }
-    if (conn->input == CONN_AWAITS_HANDSHAKE) {
-        conn_turn_cancel(conn);
     }
     if (!conn->seen_bytes && conn->in.size > 0 && !begin(conn)) {
         return;

@@ -120,7 +120,7 @@ bool conn_turn_defers_close(struct conn *conn, enum status why);
 /* Before a write. Returns true if this loop iteration has written enough: a later one then calls
  * conn_flush(). */
 bool conn_turn_defers_write(struct conn *conn);
-/* Before a step of a TLS handshake. Returns true if it has to wait: a later loop iteration then
+/* Before TLS takes a client's hello. Returns true if it has to wait: a later loop iteration then
  * calls conn_take_input(). */
 bool conn_turn_defers_handshake(struct conn *conn);
 /* Bracket a request. False: it has to wait, and input resumes by itself. */

@@ -541,10 +541,14 @@ bool tls_session_agreed(const struct tls_session *session)
     return session->agreed;
 }
 
-bool tls_session_sent_finished(const struct tls_session *session)
+bool tls_session_awaits_hello(const struct tls_session *session)
 {
     uint8_t unused;
-    return session->agreed || SSL_get_finished(session->ssl, &unused, 0) > 0;
+    OSSL_HANDSHAKE_STATE state = SSL_get_state(session->ssl);
+    // TLS 1.3 rests in TLS_ST_EARLY_DATA after its Finished, but also after asking for a new hello.
+    return (state == TLS_ST_BEFORE || state == TLS_ST_SR_CLNT_HELLO ||
+            state == TLS_ST_EARLY_DATA) &&
+           SSL_get_finished(session->ssl, &unused, 0) == 0;
 }
 
 bool tls_session_send(struct tls_session *session, struct slice said)

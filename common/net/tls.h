@@ -94,9 +94,9 @@ const char *tls_session_rejection(const struct tls_session *session);
 /* Have the sides agreed? Before that neither has said anything. */
 bool tls_session_agreed(const struct tls_session *session);
 
-/* Whether our part of the handshake is complete. A TLS 1.3 client sends its requests from then on,
- * before the server has agreed. */
-bool tls_session_sent_finished(const struct tls_session *session);
+/* Whether a server has yet to accept a hello, which is the handshake's most expensive step. The
+ * client sends no request before the response to it. */
+bool tls_session_awaits_hello(const struct tls_session *session);
 
 /* Encrypt all of it; false, and nothing is taken, as long as the sides have not agreed. */
 bool tls_session_send(struct tls_session *session, struct slice said);

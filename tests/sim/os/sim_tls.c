@@ -153,9 +153,9 @@ bool tls_session_agreed(const struct tls_session *session)
 }
 
 /* A simulated server's response to the hello ends the handshake. */
-bool tls_session_sent_finished(const struct tls_session *session)
+bool tls_session_awaits_hello(const struct tls_session *session)
 {
-    return session->agreed;
+    return !session->agreed;
 }
 
 bool tls_session_send(struct tls_session *session, struct slice said)

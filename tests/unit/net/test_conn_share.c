@@ -455,13 +455,12 @@ static void a_client_that_rejects_the_certificate_is_heard(void **state)
     assert_int_equal(reset_tls_1_2_after(slice_of(alert, sizeof alert)), STATUS_CONNECT_FAILED);
 }
 
-/* OpenSSL cannot send a request before the server's Finished. The server's TLS rejects these
- * records, which shows that it was given them at once. */
-static void data_sent_with_false_start_does_not_wait(void **state)
+/* With False Start, a request can follow any part of it. The server's TLS rejects this record,
+ * which shows that it was given it at once. */
+static void the_second_flight_of_tls_1_2_does_not_wait(void **state)
 {
     (void)state;
-    const uint8_t records[] = {SSL3_RT_CHANGE_CIPHER_SPEC, 3, 3, 0, 1, 1,
-                               SSL3_RT_APPLICATION_DATA,   3, 3, 0, 1, 0};
+    const uint8_t records[] = {SSL3_RT_CHANGE_CIPHER_SPEC, 3, 3, 0, 1, 1};
     assert_int_equal(reset_tls_1_2_after(slice_of(records, sizeof records)), STATUS_CONNECT_FAILED);
 }
 
@@ -518,7 +517,7 @@ int main(void)
         TEST(a_client_that_gives_up_leaves_the_line_of_handshakes),
         TEST(a_request_sent_with_the_end_of_a_handshake_does_not_wait),
         TEST(a_client_that_rejects_the_certificate_is_heard),
-        TEST(data_sent_with_false_start_does_not_wait),
+        TEST(the_second_flight_of_tls_1_2_does_not_wait),
         TEST(a_handshake_that_has_begun_goes_before_later_ones),
         TEST(a_node_goes_before_later_clients),
         TEST(unread_output_has_a_budget_that_is_taken_back),
