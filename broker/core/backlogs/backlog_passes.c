@@ -39,11 +39,16 @@ static void finish(struct broker *broker, struct pass *pass)
     go_to(pass, PASS_IDLE);
 }
 
-/* An entry gets its time when it is proposed, and a pass sees it only once it is applied. */
-static uint64_t applied_until_ms(const struct broker *broker)
+/* Returns a time that no unapplied entry precedes. An entry gets its time when it is proposed, so
+ * the log's clock must not step back behind that time. */
+static uint64_t claim_applied_ms(struct broker *broker)
 {
-    return list_empty(&broker->proposer.proposed) ? broker_now_ms(broker)
-                                                  : machine_clock_ms(broker->machine);
+    if (!list_empty(&broker->proposer.proposed)) {
+        return machine_clock_ms(broker->machine);
+    }
+    uint64_t log_ms = broker_now_ms(broker);
+    log_clock_saw(&broker->log_clock, log_ms);
+    return log_ms;
 }
 
 static void clear(struct broker *broker, struct pass *pass)
@@ -60,7 +65,7 @@ static void clear(struct broker *broker, struct pass *pass)
         account->limits.due = machine_segment_newest(broker->machine) * SEGMENT_SIZE;
     }
     pass->began_ms = now_ms(broker);
-    pass->began_log_ms = u64_max(1, applied_until_ms(broker));
+    pass->began_log_ms = u64_max(1, claim_applied_ms(broker));
     go_to(pass, pass->first_step);
 }
 

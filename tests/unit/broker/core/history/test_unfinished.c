@@ -189,6 +189,22 @@ static void the_account_does_not_cover_a_message_that_waits_for_its_commit(void 
     assert_int_equal(backlogs_floor(broker, scene_queue("T")), 1);
 }
 
+static void nor_one_that_is_sent_after_the_clocks_step_back(void **state)
+{
+    (void)state;
+    struct broker *broker = &scene.leader->broker;
+    scene_send("T", "", "one");
+    commit("G", "T", "1");
+    scene_advance(30 * RETENTION_PERIOD_MS);
+    uint64_t known_ms = backlogs_known_ms(broker);
+    while (backlogs_known_ms(broker) == known_ms) {
+        scene_advance(BROKER_TICK_MS);
+    }
+    scene.leader->skew_ms -= CLOCK_TOLERANCE_MS;
+    scene_send("T", "", "two");
+    assert_in_range(backlogs_known_ms(broker), 1, machine_clock_ms(broker->machine));
+}
+
 static void a_full_disk_spares_a_small_backlog(void **state)
 {
     (void)state;
@@ -554,6 +570,7 @@ int main(void)
         ON(a_trim_by_age_spares_for_thirty_days),
         ON(so_does_one_with_an_archive),
         ON(the_account_does_not_cover_a_message_that_waits_for_its_commit),
+        ON(nor_one_that_is_sent_after_the_clocks_step_back),
         ON(so_does_tiered_history),
         ON(so_does_a_log_that_only_its_size_limits),
         ON(a_full_disk_spares_a_small_backlog),
