@@ -19,7 +19,7 @@ from tests.integration.remoting import (
     read_queue,
     send_fields,
 )
-from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.cluster import METADATA_GROUP, Cluster, wait_for
 from tests.testkit.codes import Request, Response
 from tests.testkit.hosts.store_faults import flip_byte
 
@@ -52,6 +52,15 @@ def largest_table(cluster, node):
     return max(glob.glob(cluster.data(node, GROUP, "store", "*.sst")), key=os.path.getsize)
 
 
+def wait_metadata_replayed(cluster):
+    """The broker groups can serve before this, and the disk's faults and counters cover both."""
+    leader = cluster.wait_leader(METADATA_GROUP)
+    committed = cluster.status(leader, METADATA_GROUP)["commitIndex"]
+    wait_for("the metadata replicas", lambda: all(
+        (cluster.status(node, METADATA_GROUP) or {}).get("appliedIndex", 0) >= committed
+        for node in cluster.nodes))
+
+
 @contextlib.contextmanager
 def cold_cluster(queues=1, count=256, keys=0, **options):
     """Its queues have messages of which nothing is in memory."""
@@ -63,6 +72,7 @@ def cold_cluster(queues=1, count=256, keys=0, **options):
                 for queue in range(queues):
                     send_batch(connection, queue, count, keys)
         cluster.restart()
+        wait_metadata_replayed(cluster)
         yield cluster
 
 
@@ -112,7 +122,8 @@ class Reads(unittest.TestCase):
 
     def test_syncs_do_not_queue_behind_reads(self):
         launcher = ["env", "UV_THREADPOOL_SIZE=2"]  # One group's reads now fill the pool.
-        with cold_cluster(nodes=1, launcher=launcher) as cluster, patient(cluster) as reader:
+        with (cold_cluster(nodes=1, launcher=launcher, settings={"logScrubRate": 0}) as cluster,
+              patient(cluster) as reader):
             disk = cluster.disks[1]
             with patient(cluster) as writer:
                 writer.send(send_fields("T", 0, {}), b"before")
