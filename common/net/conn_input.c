@@ -32,10 +32,12 @@ static bool listens(const struct conn *conn)
                                conn_out_size(conn) <= CONN_OUT_PAUSE);
 }
 
-/* A waiting handshake is still read, so that a client that gives up frees its place. */
+/* A waiting hello is still read, so that a client that gives up frees its place. A later step is
+ * not, because a request or an alert may have come with it, and the close would drop that. */
 static bool watches_for_close(const struct conn *conn)
 {
     return conn->input == CONN_AWAITS_HANDSHAKE &&
+           (conn->session == NULL || tls_session_awaits_hello(conn->session)) &&
            conn->in.size + conn->encrypted.size < TLS_RECORD_MAX;
 }
 
@@ -118,19 +120,17 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
     }
 }
 
-/* Only a client's hello waits, because a request or an alert can follow any later record. The
- * request could be stored after later ones from another connection, and the alert could be lost. */
-static bool has_deferrable_input(const struct conn *conn)
+static bool has_handshake_input(const struct conn *conn)
 {
     if (!conn->seen_bytes) {
         return conn->tls != NULL && conn->in.size > 0 && conn->in.data[0] == TLS_CLIENT_HELLO;
     }
-    return conn->encrypted.size > 0 && tls_session_awaits_hello(conn->session);
+    return conn->encrypted.size > 0 && !tls_session_agreed(conn->session);
 }
 
 static void receive(struct conn *conn)
 {
-    if (has_deferrable_input(conn) && conn_turn_defers_handshake(conn)) {
+    if (has_handshake_input(conn) && conn_turn_defers_handshake(conn)) {
         conn_update_reading(conn);
         return;
     }

@@ -30,6 +30,7 @@ struct conn_turn {
     uint64_t served_ns; /* In virtual time. */
     struct heap_node by_backlog;
     struct list unwritten;
+    bool names_key; /* Its hello named the cluster key, which is not yet proved. */
 };
 
 struct conn {
@@ -120,7 +121,7 @@ bool conn_turn_defers_close(struct conn *conn, enum status why);
 /* Before a write. Returns true if this loop iteration has written enough: a later one then calls
  * conn_flush(). */
 bool conn_turn_defers_write(struct conn *conn);
-/* Before TLS takes a client's hello. Returns true if it has to wait: a later loop iteration then
+/* Before a step of a TLS handshake. Returns true if it has to wait: a later loop iteration then
  * calls conn_take_input(). */
 bool conn_turn_defers_handshake(struct conn *conn);
 /* Bracket a request. False: it has to wait, and input resumes by itself. */

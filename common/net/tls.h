@@ -94,8 +94,8 @@ const char *tls_session_rejection(const struct tls_session *session);
 /* Have the sides agreed? Before that neither has said anything. */
 bool tls_session_agreed(const struct tls_session *session);
 
-/* Whether a server has yet to accept a hello, which is the handshake's most expensive step. The
- * client sends no request before the response to it. */
+/* Whether a server has yet to accept a hello. The client sends no request before the response to
+ * it. */
 bool tls_session_awaits_hello(const struct tls_session *session);
 
 /* Encrypt all of it; false, and nothing is taken, as long as the sides have not agreed. */

@@ -20,6 +20,7 @@ static struct server {
     struct tls *tls;
     struct buf hello;
     size_t sessions;
+    size_t finished; /* Handshakes. */
     int sockets[CLIENTS_MAX];
     struct conn *conns[CLIENTS_MAX];
     size_t socket_count;
@@ -276,11 +277,21 @@ static bool has_input(int client)
     return recv(client, (char[1]){0}, 1, MSG_PEEK | MSG_DONTWAIT) == 1;
 }
 
+static void finish_slowly(const SSL *session, int where, int result)
+{
+    (void)result;
+    if (where == SSL_CB_HANDSHAKE_DONE && SSL_is_server(session)) {
+        server.finished++;
+        usleep(5000); // Like the check of a client's certificate.
+    }
+}
+
 /* OpenSSL calls this for each new session. */
 static void begin_slowly(void *session, void *value, CRYPTO_EX_DATA *data, int index, long number,
                          void *context)
 {
-    (void)session, (void)value, (void)data, (void)index, (void)number, (void)context;
+    (void)value, (void)data, (void)index, (void)number, (void)context;
+    SSL_set_info_callback(session, finish_slowly);
     server.sessions++;
     usleep(5000); // More than an iteration's budget, like a handshake with a large curve.
 }
@@ -398,15 +409,11 @@ static void write_before_crowd(int client, struct slice bytes, size_t crowd)
     server.sessions = 0;
 }
 
-static void a_request_sent_with_the_end_of_a_handshake_does_not_wait(void **state)
+/* Leaves the client's last flight in the session's output, with a request behind it. */
+static struct tls_session *agree_with_request(struct tls *tls, int client)
 {
-    (void)state;
-    enum { CROWD = 40 };
-    server.tls = tls_with((struct tls_options){.server = true});
-    struct tls *tls = tls_with((struct tls_options){0});
     struct tls_session *session = tls_session_new(tls, 0);
     struct buf said = {0};
-    int client = dial();
     while (!tls_session_agreed(session)) {
         uint8_t received[4096];
         char why[TLS_WHY_SIZE];
@@ -420,10 +427,79 @@ static void a_request_sent_with_the_end_of_a_handshake_does_not_wait(void **stat
     command_init_request(&request, LIGHT, 1);
     command_encode(&request, &said);
     assert_true(tls_session_send(session, buf_slice(&said)));
+    buf_close(&said);
+    return session;
+}
+
+static void a_request_sent_with_the_end_of_a_handshake_goes_before_hellos(void **state)
+{
+    (void)state;
+    enum { CROWD = 40 };
+    server.tls = tls_with((struct tls_options){.server = true});
+    struct tls *tls = tls_with((struct tls_options){0});
+    int client = dial();
+    struct tls_session *session = agree_with_request(tls, client);
     write_before_crowd(client, buf_slice(tls_session_out(session)), CROWD);
     RUN_UNTIL(server.served[LIGHT] == 1);
     assert_in_range(server.sessions, 0, CROWD / 2);
-    buf_close(&said);
+    tls_session_free(session);
+    tls_free(tls);
+}
+
+/* A crowd of clients with this version of TLS end their handshakes at once. */
+static void finish_in_crowd(size_t crowd, int version)
+{
+    SSL *clients[CLIENTS_MAX];
+    size_t first = server.socket_count;
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    SSL_CTX_set_max_proto_version(context, version);
+    for (size_t i = 0; i < crowd; i++) {
+        int client = dial();
+        assert_int_equal(BIO_socket_nbio(client, 1), 1);
+        clients[i] = SSL_new(context);
+        SSL_set_fd(clients[i], client);
+        assert_int_equal(SSL_get_error(clients[i], SSL_connect(clients[i])), SSL_ERROR_WANT_READ);
+    }
+    for (size_t i = 0; i < crowd; i++) {
+        RUN_UNTIL(has_input(server.sockets[first + i]));
+    }
+    for (size_t i = 0; i < crowd; i++) {
+        (void)SSL_connect(clients[i]);
+        SSL_free(clients[i]);
+    }
+    SSL_CTX_free(context);
+}
+
+static void the_ends_of_handshakes_take_turns_too(void **state)
+{
+    (void)state;
+    enum { CROWD = 20 };
+    server.tls = tls_with((struct tls_options){.server = true});
+    for (int version = TLS1_2_VERSION; version <= TLS1_3_VERSION; version++) {
+        finish_in_crowd(CROWD, version);
+        server.finished = 0;
+        for (size_t turn = 1; turn <= CROWD / 2; turn++) {
+            uv_run(&server.loop, UV_RUN_NOWAIT);
+            assert_in_range(server.finished, 0, turn);
+        }
+        RUN_UNTIL(server.finished == CROWD);
+    }
+}
+
+/* As a one-way send is, whose client closes at once. */
+static void a_request_that_waits_with_a_handshake_outlives_the_close(void **state)
+{
+    (void)state;
+    server.tls = tls_with((struct tls_options){.server = true});
+    struct tls *tls = tls_with((struct tls_options){0});
+    int client = dial();
+    struct tls_session *session = agree_with_request(tls, client);
+    finish_in_crowd(20, TLS1_3_VERSION);
+    uv_run(&server.loop, UV_RUN_NOWAIT);
+    send_output(client, session);
+    shutdown(client, SHUT_WR);
+    RUN_UNTIL(server.open == 20);
+    assert_int_equal(server.served[LIGHT], 1);
     tls_session_free(session);
     tls_free(tls);
 }
@@ -456,8 +532,8 @@ static void a_client_that_rejects_the_certificate_is_heard(void **state)
 }
 
 /* With False Start, a request can follow any part of it. The server's TLS rejects this record,
- * which shows that it was given it at once. */
-static void the_second_flight_of_tls_1_2_does_not_wait(void **state)
+ * which shows that it was given it. */
+static void the_second_flight_of_tls_1_2_outlives_a_reset(void **state)
 {
     (void)state;
     const uint8_t records[] = {SSL3_RT_CHANGE_CIPHER_SPEC, 3, 3, 0, 1, 1};
@@ -498,6 +574,15 @@ static void a_node_goes_before_later_clients(void **state)
     RUN_UNTIL(has_input(node));
     assert_in_range(server.sessions, 1, CROWD / 2);
     tls_session_free(session);
+
+    node = dial();
+    session = agree_with_request(tls, node);
+    finish_in_crowd(CROWD, TLS1_3_VERSION);
+    uv_run(&server.loop, UV_RUN_NOWAIT);
+    send_output(node, session);
+    RUN_UNTIL(server.served[LIGHT] == 1);
+    assert_in_range(server.finished, 1, CROWD / 2);
+    tls_session_free(session);
     tls_free(tls);
     temp_directory_remove(&directory);
 }
@@ -515,9 +600,11 @@ int main(void)
         TEST(a_handshake_does_not_wait_for_an_earlier_crowd),
         TEST(a_connection_may_be_closed_while_its_handshake_waits),
         TEST(a_client_that_gives_up_leaves_the_line_of_handshakes),
-        TEST(a_request_sent_with_the_end_of_a_handshake_does_not_wait),
+        TEST(a_request_sent_with_the_end_of_a_handshake_goes_before_hellos),
+        TEST(the_ends_of_handshakes_take_turns_too),
+        TEST(a_request_that_waits_with_a_handshake_outlives_the_close),
         TEST(a_client_that_rejects_the_certificate_is_heard),
-        TEST(the_second_flight_of_tls_1_2_does_not_wait),
+        TEST(the_second_flight_of_tls_1_2_outlives_a_reset),
         TEST(a_handshake_that_has_begun_goes_before_later_ones),
         TEST(a_node_goes_before_later_clients),
         TEST(unread_output_has_a_budget_that_is_taken_back),
