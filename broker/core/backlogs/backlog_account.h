@@ -24,7 +24,8 @@ struct topic_account {
 /* Valid when zeroed. */
 struct backlog_account {
     struct backlog_limits limits;
-    uint64_t known_ms; /* It covers the messages that were stored before; 0: it is incomplete. */
+    uint64_t known_ms;    /* It covers the messages that were stored before; 0: it is incomplete. */
+    uint64_t known_index; /* It covers all messages while this is the last applied entry. */
     struct map backlogs;
     struct map topics; /* struct topic_account by id */
     /* Only the backlogs that retention has reached compete for space, so a burst of new messages

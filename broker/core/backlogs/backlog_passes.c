@@ -32,23 +32,12 @@ static void finish(struct broker *broker, struct pass *pass)
     uint64_t due = broker->backlogs->limits.due;
     broker->backlogs->news |= pass->done->limits.due < due && backlogs_spare_ms(broker, NULL) != 0;
     account->known_ms = pass->began_log_ms;
+    account->known_index = pass->began_index;
     pass->next = pass->done;
     pass->done = account;
     uint64_t rest_ms = REST_FACTOR * (now_ms(broker) - pass->began_ms);
     pass->next_ms = now_ms(broker) + u64_max(REST_MIN_MS, u64_min(rest_ms, REST_MAX_MS));
     go_to(pass, PASS_IDLE);
-}
-
-/* Returns a time that no unapplied entry precedes. An entry gets its time when it is proposed, so
- * the log's clock must not step back behind that time. */
-static uint64_t claim_applied_ms(struct broker *broker)
-{
-    if (!list_empty(&broker->proposer.proposed)) {
-        return machine_clock_ms(broker->machine);
-    }
-    uint64_t log_ms = broker_now_ms(broker);
-    log_clock_saw(&broker->log_clock, log_ms);
-    return log_ms;
 }
 
 static void clear(struct broker *broker, struct pass *pass)
@@ -65,7 +54,8 @@ static void clear(struct broker *broker, struct pass *pass)
         account->limits.due = machine_segment_newest(broker->machine) * SEGMENT_SIZE;
     }
     pass->began_ms = now_ms(broker);
-    pass->began_log_ms = u64_max(1, claim_applied_ms(broker));
+    pass->began_log_ms = u64_max(1, machine_clock_ms(broker->machine));
+    pass->began_index = machine_applied_index(broker->machine);
     go_to(pass, pass->first_step);
 }
 
@@ -178,6 +168,7 @@ static void add_lite_result(const struct broker *broker, struct pass *pass)
     if (found == NULL) {
         pass->next->limits.due = u64_min(pass->next->limits.due, lite->limits.due);
         pass->began_log_ms = u64_min(pass->began_log_ms, lite->known_ms);
+        pass->began_index = u64_min(pass->began_index, lite->known_index);
         go_to(pass, lite->known_ms == 0 ? PASS_IDLE : PASS_MEASURE);
         return;
     }

@@ -108,7 +108,11 @@ bool backlogs_spared_for(const struct broker *broker, struct slice group, const 
 
 uint64_t backlogs_known_ms(const struct broker *broker)
 {
-    return backlogs_spare_ms(broker, NULL) == 0 ? UINT64_MAX : last_account(broker)->known_ms;
+    // The time alone would never cover an idle group's last message.
+    const struct backlog_account *account = last_account(broker);
+    bool current =
+        account->known_ms != 0 && account->known_index == machine_applied_index(broker->machine);
+    return current || backlogs_spare_ms(broker, NULL) == 0 ? UINT64_MAX : account->known_ms;
 }
 
 uint64_t backlogs_transaction_spare_ms(const struct broker *broker, const struct transaction *half)

@@ -183,6 +183,8 @@ static void the_account_does_not_cover_a_message_that_waits_for_its_commit(void 
         broker_tick(broker);
         harness_turn(scene.harness);
     }
+    scene_response(0);
+    assert_int_equal(backlogs_floor(broker, scene_queue("T")), INT64_MAX);
     assert_in_range(backlogs_known_ms(broker), 1, logged_ms);
     scene_advance(3 * RETENTION_PERIOD_MS);
     assert_true(backlogs_known_ms(broker) > logged_ms);
@@ -196,13 +198,26 @@ static void nor_one_that_is_sent_after_the_clocks_step_back(void **state)
     scene_send("T", "", "one");
     commit("G", "T", "1");
     scene_advance(30 * RETENTION_PERIOD_MS);
-    uint64_t known_ms = backlogs_known_ms(broker);
-    while (backlogs_known_ms(broker) == known_ms) {
-        scene_advance(BROKER_TICK_MS);
-    }
     scene.leader->skew_ms -= CLOCK_TOLERANCE_MS;
     scene_send("T", "", "two");
     assert_in_range(backlogs_known_ms(broker), 1, machine_clock_ms(broker->machine));
+}
+
+static void shift_clocks(int64_t ms)
+{
+    scene.harness->replicas[0].skew_ms += ms;
+    scene.harness->replicas[1].skew_ms += ms;
+    scene_advance(9000);
+}
+
+static void an_idle_group_forgets_clocks_that_were_briefly_ahead(void **state)
+{
+    (void)state;
+    scene_send("T", "", "one");
+    scene_advance(10000);
+    shift_clocks(DAY_MS);
+    shift_clocks(-(int64_t)DAY_MS);
+    assert_int_equal(timekeeper_log_lead_ms(&scene.leader->broker), 0);
 }
 
 static void a_full_disk_spares_a_small_backlog(void **state)
@@ -571,6 +586,7 @@ int main(void)
         ON(so_does_one_with_an_archive),
         ON(the_account_does_not_cover_a_message_that_waits_for_its_commit),
         ON(nor_one_that_is_sent_after_the_clocks_step_back),
+        ON(an_idle_group_forgets_clocks_that_were_briefly_ahead),
         ON(so_does_tiered_history),
         ON(so_does_a_log_that_only_its_size_limits),
         ON(a_full_disk_spares_a_small_backlog),
