@@ -4,7 +4,11 @@
 enum {
     READ_SIZE_MIN = 16 * 1024,  /* Of the read buffer to begin with, */
     READ_SIZE_MAX = 256 * 1024, /* and the size it grows to when reads fill it. */
+    TLS_CHANGE_CIPHER_SPEC = 0x14,
     TLS_CLIENT_HELLO = 0x16,
+    TLS_HANDSHAKE = 0x16,
+    TLS_MAJOR_VERSION = 3,
+    TLS_RECORD_HEADER_SIZE = 5, /* Type, version, and two bytes of length. */
     TLS_RECORD_MAX = 16 * 1024,
 };
 
@@ -32,12 +36,10 @@ static bool listens(const struct conn *conn)
                                conn_out_size(conn) <= CONN_OUT_PAUSE);
 }
 
-/* A waiting hello is still read, so that a client that gives up frees its place. A later step is
- * not, because a request or an alert may have come with it, and the close would drop that. */
+/* A waiting handshake is still read, so that a client that gives up frees its place. */
 static bool watches_for_close(const struct conn *conn)
 {
     return conn->input == CONN_AWAITS_HANDSHAKE &&
-           (conn->session == NULL || tls_session_awaits_hello(conn->session)) &&
            conn->in.size + conn->encrypted.size < TLS_RECORD_MAX;
 }
 
@@ -120,19 +122,41 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
     }
 }
 
-static bool has_handshake_input(const struct conn *conn)
+/* False also if the bytes begin inside a record, since they could then hide anything. */
+static bool are_handshake_records(struct slice records)
+{
+    size_t at = 0;
+    while (at + TLS_RECORD_HEADER_SIZE <= records.size) {
+        const uint8_t *header = records.data + at;
+        if ((header[0] != TLS_HANDSHAKE && header[0] != TLS_CHANGE_CIPHER_SPEC) ||
+            header[1] != TLS_MAJOR_VERSION) {
+            return false;
+        }
+        at += TLS_RECORD_HEADER_SIZE + (size_t)(header[3] << 8 | header[4]);
+    }
+    return at > 0;
+}
+
+/* Only the handshake itself may wait. A request that waited could be given up, and then be stored
+ * after later ones from another connection. An alert that waited would be lost with the close. */
+static bool has_deferrable_input(const struct conn *conn)
 {
     if (!conn->seen_bytes) {
         return conn->tls != NULL && conn->in.size > 0 && conn->in.data[0] == TLS_CLIENT_HELLO;
     }
-    return conn->encrypted.size > 0 && !tls_session_agreed(conn->session);
+    return conn->encrypted.size > 0 && !tls_session_agreed(conn->session) &&
+           (tls_session_awaits_hello(conn->session) ||
+            are_handshake_records(buf_slice(&conn->encrypted)));
 }
 
 static void receive(struct conn *conn)
 {
-    if (has_handshake_input(conn) && conn_turn_defers_handshake(conn)) {
+    if (has_deferrable_input(conn) && conn_turn_defers_handshake(conn)) {
         conn_update_reading(conn);
         return;
+    }
+    if (conn->input == CONN_AWAITS_HANDSHAKE) {
+        conn_turn_cancel(conn);
     }
     if (!conn->seen_bytes && conn->in.size > 0 && !begin(conn)) {
         return;

@@ -30,7 +30,6 @@ struct conn_turn {
     uint64_t served_ns; /* In virtual time. */
     struct heap_node by_backlog;
     struct list unwritten;
-    bool names_key; /* Its hello named the cluster key, which is not yet proved. */
 };
 
 struct conn {

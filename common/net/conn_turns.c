@@ -29,11 +29,9 @@ enum {
 
 /* The order in which waiting handshakes are served. */
 enum handshake_rank {
-    RANK_NODE, /* A follower forwards the sends of all its clients. */
-    /* Oldest first. A send may have come with the step, and must not follow what its client sends
-     * on a later connection. */
-    RANK_BEGUN,
-    RANK_NEW, /* Newest first, because in a long line the oldest are about to give up. */
+    RANK_NODE,  /* A follower forwards the sends of all its clients. */
+    RANK_BEGUN, /* The work that it has taken is lost if its client gives up. */
+    RANK_NEW,   /* Newest first, because in a long line the oldest are about to give up. */
 };
 
 struct conn_turns {
@@ -175,11 +173,10 @@ void conn_turn_cancel(struct conn *conn)
     conn->input = CONN_FLOWING;
 }
 
-static enum handshake_rank rank_of(struct conn *conn)
+static enum handshake_rank rank_of(const struct conn *conn)
 {
-    conn->turn.names_key |= tls_names_cluster_key(
-        conn->tls, buf_slice(conn->session == NULL ? &conn->in : &conn->encrypted));
-    if (conn->turn.names_key) {
+    if (tls_names_cluster_key(conn->tls,
+                              buf_slice(conn->session == NULL ? &conn->in : &conn->encrypted))) {
         return RANK_NODE;
     }
     return conn->session == NULL ? RANK_NEW : RANK_BEGUN;

@@ -431,28 +431,13 @@ static struct tls_session *agree_with_request(struct tls *tls, int client)
     return session;
 }
 
-static void a_request_sent_with_the_end_of_a_handshake_goes_before_hellos(void **state)
-{
-    (void)state;
-    enum { CROWD = 40 };
-    server.tls = tls_with((struct tls_options){.server = true});
-    struct tls *tls = tls_with((struct tls_options){0});
-    int client = dial();
-    struct tls_session *session = agree_with_request(tls, client);
-    write_before_crowd(client, buf_slice(tls_session_out(session)), CROWD);
-    RUN_UNTIL(server.served[LIGHT] == 1);
-    assert_in_range(server.sessions, 0, CROWD / 2);
-    tls_session_free(session);
-    tls_free(tls);
-}
-
-/* A crowd of clients with this version of TLS end their handshakes at once. */
-static void finish_in_crowd(size_t crowd, int version)
+/* A crowd of TLS 1.2 clients send their second flights at once. */
+static void finish_in_crowd(size_t crowd)
 {
     SSL *clients[CLIENTS_MAX];
     size_t first = server.socket_count;
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
-    SSL_CTX_set_max_proto_version(context, version);
+    SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION);
     for (size_t i = 0; i < crowd; i++) {
         int client = dial();
         assert_int_equal(BIO_socket_nbio(client, 1), 1);
@@ -470,36 +455,34 @@ static void finish_in_crowd(size_t crowd, int version)
     SSL_CTX_free(context);
 }
 
-static void the_ends_of_handshakes_take_turns_too(void **state)
+static void the_second_flights_of_tls_1_2_take_turns_too(void **state)
 {
     (void)state;
     enum { CROWD = 20 };
     server.tls = tls_with((struct tls_options){.server = true});
-    for (int version = TLS1_2_VERSION; version <= TLS1_3_VERSION; version++) {
-        finish_in_crowd(CROWD, version);
-        server.finished = 0;
-        for (size_t turn = 1; turn <= CROWD / 2; turn++) {
-            uv_run(&server.loop, UV_RUN_NOWAIT);
-            assert_in_range(server.finished, 0, turn);
-        }
-        RUN_UNTIL(server.finished == CROWD);
+    finish_in_crowd(CROWD);
+    for (size_t turn = 1; turn <= CROWD / 2; turn++) {
+        uv_run(&server.loop, UV_RUN_NOWAIT);
+        assert_in_range(server.finished, 0, turn);
     }
+    RUN_UNTIL(server.finished == CROWD);
 }
 
-/* As a one-way send is, whose client closes at once. */
-static void a_request_that_waits_with_a_handshake_outlives_the_close(void **state)
+/* A stop would drop a request that waits, and it could be stored after its client's later ones. */
+static void a_request_sent_with_the_end_of_a_handshake_does_not_wait(void **state)
 {
     (void)state;
+    enum { CROWD = 40 };
     server.tls = tls_with((struct tls_options){.server = true});
     struct tls *tls = tls_with((struct tls_options){0});
     int client = dial();
     struct tls_session *session = agree_with_request(tls, client);
-    finish_in_crowd(20, TLS1_3_VERSION);
+    finish_in_crowd(CROWD);
     uv_run(&server.loop, UV_RUN_NOWAIT);
     send_output(client, session);
-    shutdown(client, SHUT_WR);
-    RUN_UNTIL(server.open == 20);
-    assert_int_equal(server.served[LIGHT], 1);
+    greet_in_crowd(CROWD / 8);
+    RUN_UNTIL(server.served[LIGHT] == 1);
+    assert_in_range(server.finished, 1, CROWD / 2);
     tls_session_free(session);
     tls_free(tls);
 }
@@ -531,13 +514,22 @@ static void a_client_that_rejects_the_certificate_is_heard(void **state)
     assert_int_equal(reset_tls_1_2_after(slice_of(alert, sizeof alert)), STATUS_CONNECT_FAILED);
 }
 
-/* With False Start, a request can follow any part of it. The server's TLS rejects this record,
- * which shows that it was given it. */
-static void the_second_flight_of_tls_1_2_outlives_a_reset(void **state)
+/* OpenSSL cannot send a request before the server's Finished. The server's TLS rejects these
+ * records, which shows that it was given them at once. */
+static void data_sent_with_false_start_does_not_wait(void **state)
 {
     (void)state;
-    const uint8_t records[] = {SSL3_RT_CHANGE_CIPHER_SPEC, 3, 3, 0, 1, 1};
+    const uint8_t records[] = {SSL3_RT_CHANGE_CIPHER_SPEC, 3, 3, 0, 1, 1,
+                               SSL3_RT_APPLICATION_DATA,   3, 3, 0, 1, 0};
     assert_int_equal(reset_tls_1_2_after(slice_of(records, sizeof records)), STATUS_CONNECT_FAILED);
+}
+
+/* The rest of a record hides where the next one begins. */
+static void nor_do_bytes_that_are_not_the_start_of_a_record(void **state)
+{
+    (void)state;
+    const uint8_t rest[] = {0xFF, 0xFF, 0xFF, 0xFF, 0xFF, SSL3_RT_APPLICATION_DATA, 3, 3, 0, 1, 0};
+    assert_int_equal(reset_tls_1_2_after(slice_of(rest, sizeof rest)), STATUS_CONNECT_FAILED);
 }
 
 static void a_handshake_that_has_begun_goes_before_later_ones(void **state)
@@ -574,15 +566,6 @@ static void a_node_goes_before_later_clients(void **state)
     RUN_UNTIL(has_input(node));
     assert_in_range(server.sessions, 1, CROWD / 2);
     tls_session_free(session);
-
-    node = dial();
-    session = agree_with_request(tls, node);
-    finish_in_crowd(CROWD, TLS1_3_VERSION);
-    uv_run(&server.loop, UV_RUN_NOWAIT);
-    send_output(node, session);
-    RUN_UNTIL(server.served[LIGHT] == 1);
-    assert_in_range(server.finished, 1, CROWD / 2);
-    tls_session_free(session);
     tls_free(tls);
     temp_directory_remove(&directory);
 }
@@ -600,11 +583,11 @@ int main(void)
         TEST(a_handshake_does_not_wait_for_an_earlier_crowd),
         TEST(a_connection_may_be_closed_while_its_handshake_waits),
         TEST(a_client_that_gives_up_leaves_the_line_of_handshakes),
-        TEST(a_request_sent_with_the_end_of_a_handshake_goes_before_hellos),
-        TEST(the_ends_of_handshakes_take_turns_too),
-        TEST(a_request_that_waits_with_a_handshake_outlives_the_close),
+        TEST(the_second_flights_of_tls_1_2_take_turns_too),
+        TEST(a_request_sent_with_the_end_of_a_handshake_does_not_wait),
         TEST(a_client_that_rejects_the_certificate_is_heard),
-        TEST(the_second_flight_of_tls_1_2_outlives_a_reset),
+        TEST(data_sent_with_false_start_does_not_wait),
+        TEST(nor_do_bytes_that_are_not_the_start_of_a_record),
         TEST(a_handshake_that_has_begun_goes_before_later_ones),
         TEST(a_node_goes_before_later_clients),
         TEST(unread_output_has_a_budget_that_is_taken_back),
