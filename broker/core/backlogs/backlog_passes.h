@@ -22,7 +22,8 @@ struct pass {
     bool waiting;      /* For the store. */
     uint64_t began_ms; /* Monotonic, as the next. */
     uint64_t next_ms;
-    uint64_t began_log_ms; /* Of the last applied entry, as the next. */
+    /* The time and index of the last entry that was applied before the pass began. */
+    uint64_t began_log_ms;
     uint64_t began_index;
     int64_t work_left; /* In this turn, in queues. */
     struct buf cursor;
