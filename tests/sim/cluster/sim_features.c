@@ -31,6 +31,8 @@ static const struct {
      "a run is held at one level"},
     {BELOW_3 | SIM_WITH(LEVEL_3) | SIM_WITH(LEVEL_4) | SIM_WITH(LEVEL_5), SIM_WITH(LEVEL_6),
      "a run is held at one level"},
+    {BELOW_3 | SIM_WITH(LEVEL_3) | SIM_WITH(LEVEL_4) | SIM_WITH(LEVEL_5) | SIM_WITH(LEVEL_6),
+     SIM_WITH(LEVEL_7), "a run is held at one level"},
     {BELOW_3, SIM_WITH(OPERATIONS) | SIM_WITH(MIRROR), "operations and mirrors need level 3"},
     {BELOW_3 | SIM_WITH(LEVEL_3), SIM_WITH(LINEAGES) | SIM_WITH(NAMES),
      "lineages and names need level 4"},
