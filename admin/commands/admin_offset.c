@@ -1,4 +1,5 @@
 /* raftmq offset: where a consumer group goes on. How far it is tells `group describe`. */
+#include "admin/cluster/messages/stalling_consumers.h"
 #include "admin/cluster/metadata/group_copies.h"
 #include "admin/cluster/requests/fan_out.h"
 #include "admin/format/output.h"
@@ -260,11 +261,13 @@ static enum cli_exit reset_all(struct cli *cli, struct fan_out *fan,
 {
     struct buf without = {0};
     size_t reset = 0;
+    bool warned = options->latest;
     FAN_OUT(broker, fan)
     {
         bool absent = false;
         struct before before = {0};
         size_t first = json_array_size(rows);
+        warned = warned || stalling_consumers_warn(cli, broker, options->group);
         read_before(cli, broker, options, &before);
         bool unchecked;
         enum cli_exit code = reset_broker(cli, broker, options, time_ms, rows, &absent, &unchecked);
