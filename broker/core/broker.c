@@ -91,6 +91,7 @@ void broker_close(struct broker *broker)
     pack_cache_free(broker->pack_cache);
     broker->pack_cache = NULL;
     channels_close(&broker->channels);
+    reset_guards_close(&broker->reset_guards);
     rates_close(&broker->rates);
     traffic_close(&broker->traffic);
     mishaps_close(&broker->mishaps);
@@ -119,6 +120,8 @@ struct channel *broker_channel_open(struct broker *broker, void *transport, stru
 {
     struct channel *channel = channels_open(&broker->channels, transport, host);
     channel->handover.opened_ms = clock_monotonic_ms(broker->ports->clock);
+    channel->input.heard_ms = channel->handover.opened_ms;
+    late_requests_on_accepted(broker);
     return channel;
 }
 
@@ -127,6 +130,9 @@ void broker_channel_close(struct broker *broker, struct channel *channel)
     bool relayed = channel->relayed;
     uint64_t id = channel->id;
     channel->transport = NULL;
+    if (channel->member_id != 0) {
+        broker->reset_guards.link_lost_ms = clock_monotonic_ms(broker->ports->clock);
+    }
     quota_on_channel_closed(channel);
     proposer_on_channel_closed(&broker->proposer, channel);
     client_calls_drop(&broker->client_calls, channel);
@@ -146,7 +152,8 @@ void broker_on_command(struct broker *broker, struct channel *channel,
     }
     if (!wind_down_ignores(broker, channel, command->code) &&
         !handover_on_request(broker, channel, command)) {
-        dispatch_request(broker, channel, command);
+        dispatch_request(broker, channel, command,
+                         late_request_arrival_ms(broker, channel, command));
     }
 }
 
@@ -262,6 +269,12 @@ static void tell_services(struct broker *broker, const struct operation *operati
     if (operation->type == OPERATION_ACK) {
         pops_on_ack(&broker->consume->pops, operation->ack.topic);
     }
+    for (uint32_t i = 0; operation->type == OPERATION_OFFSETS && i < operation->offsets.count;
+         i++) {
+        if (operation->offsets.commits[i].reset && result->status == STATUS_OK) {
+            reset_guard_begin(broker, &operation->offsets.commits[i]);
+        }
+    }
     setting_changes_on_result(broker, operation);
     catch_up_on_result(broker, operation);
     quotas_on_result(broker, operation);
@@ -340,6 +353,7 @@ void broker_turn_end(struct broker *broker)
     EACH_SERVICE(flush, broker);
     relay_turn(broker->relay);
     proposer_turn(&broker->proposer);
+    late_requests_turn_end(broker);
 }
 
 /* The machine's clock must go on when nothing else happens, or old outcomes are never forgotten. */

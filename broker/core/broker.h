@@ -21,6 +21,7 @@
 #include "broker/core/replication/members.h"
 #include "broker/core/replication/progress.h"
 #include "broker/core/replication/proposer.h"
+#include "broker/core/replication/reset_guard.h"
 #include "broker/core/replication/spare.h"
 #include "broker/core/replication/timekeeper.h"
 #include "broker/core/replication/wind_down.h"
@@ -149,8 +150,9 @@ struct topic_growth {
 
 /* As dispatch_request() and dispatch_held(). */
 struct redispatch {
-    void (*request)(struct broker *broker, struct channel *channel, const struct command *command);
-    void (*held)(struct broker *broker, uint64_t channel_id, struct command *copy,
+    void (*request)(struct broker *broker, struct channel *channel, const struct command *command,
+                    uint64_t arrived_ms);
+    void (*held)(struct broker *broker, const struct reply_to *to, struct command *copy,
                  uint64_t since_ms);
 };
 
@@ -174,6 +176,7 @@ struct broker {
     struct client_calls client_calls;
     struct proposer proposer;
     struct commit_batches commit_batches;
+    struct reset_guards reset_guards;
     struct progress progress;
     struct relay *relay;
     uint64_t leader_connection; /* Number of the newest one. */
@@ -294,6 +297,14 @@ void broker_tick(struct broker *broker);
 static inline bool broker_leads(const struct broker *broker)
 {
     return broker->state.role == REPLICA_LEADER;
+}
+
+/* Has lately heard from a majority, or from its leader. */
+static inline bool broker_is_in_touch(const struct broker *broker)
+{
+    const struct broker_ports *ports = broker->ports;
+    return broker_leads(broker) ? ports->quorum_fresh(ports->context)
+                                : ports->members.hears_leader(ports->members.context);
 }
 
 /* Leads a group that is neither a mirror nor fenced: it checks back, claims and fires. */

@@ -121,6 +121,9 @@ static void copy_to_leader(struct broker *broker, const struct request *request)
 static enum status process(struct broker *broker, const struct processor *processor,
                            struct request *request)
 {
+    if (late_request_is_rejected(broker, &request->to)) {
+        return request_fail(request, STATUS_NO_LEADER, LATE_REMARK);
+    }
     bool follower = !broker_leads(broker) && request->channel->via == NULL;
     bool lmq = lmq_is_meant(broker, request->command);
     bool rehearsal = command_is_rehearsal(request->command);
@@ -274,8 +277,10 @@ static enum status admit_and_process(struct broker *broker, const struct process
 {
     struct body_scope scope; // Access control and the processor both decode the body.
     struct channel *outer = broker->proposer.requester;
+    int32_t outer_code = broker->proposer.request_code;
     body_scope_begin(&scope, request->command->body);
     broker->proposer.requester = request->channel;
+    broker->proposer.request_code = processor->code;
     if (request->channel->first_index == 0) {
         request->channel->first_index = machine_applied_index(broker->machine);
     }
@@ -285,6 +290,7 @@ static enum status admit_and_process(struct broker *broker, const struct process
         status = process(broker, processor, request);
     }
     broker->proposer.requester = outer;
+    broker->proposer.request_code = outer_code;
     body_scope_end(&scope);
     return status;
 }
@@ -304,6 +310,7 @@ struct dispatch {
     uint64_t speaker_id;  /* and whose it is. */
     bool was_held;        /* As in struct request. */
     uint64_t held_since_ms;
+    uint64_t arrived_ms;
 };
 
 /* False if it has to wait. */
@@ -325,6 +332,7 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
         .opaque = command->opaque,
         .serialize_type = (uint8_t)command->serialize_type,
         .oneway = command_is_oneway(command),
+        .arrived_ms = dispatch->arrived_ms,
     };
     if (command->remark.size > 0 && request_has_trait(command->code, REQ_NUMBERED)) {
         (void)serial_parse(command->remark, &request.to.serial, &(int32_t){0});
@@ -385,7 +393,8 @@ static bool attempt(struct broker *broker, void *context)
     return false;
 }
 
-void dispatch_request(struct broker *broker, struct channel *channel, const struct command *command)
+void dispatch_request(struct broker *broker, struct channel *channel, const struct command *command,
+                      uint64_t arrived_ms)
 {
     struct command unwrapped;
     if (command->code == REQUEST_RAFTMQ_REHEARSE) {
@@ -398,7 +407,7 @@ void dispatch_request(struct broker *broker, struct channel *channel, const stru
                      request_has_trait(unwrapped.code, REQ_NUMBERED);
         command = valid ? &unwrapped : command;
     }
-    struct dispatch dispatch = {.command = command, .channel = channel};
+    struct dispatch dispatch = {.command = command, .channel = channel, .arrived_ms = arrived_ms};
     broker->counters.requests++;
     // A drain need not wait for gRPC clients: they move when the node tells them to.
     broker->traffic.data_requests +=
@@ -406,13 +415,14 @@ void dispatch_request(struct broker *broker, struct channel *channel, const stru
     store_attempt(broker, attempt, &dispatch, sizeof dispatch, command_copy_size(command));
 }
 
-void dispatch_held(struct broker *broker, uint64_t channel_id, struct command *copy,
+void dispatch_held(struct broker *broker, const struct reply_to *to, struct command *copy,
                    uint64_t since_ms)
 {
     struct dispatch dispatch = {.command = copy,
                                 .copy = copy,
-                                .speaker_id = channel_id,
+                                .speaker_id = to->channel_id,
                                 .was_held = true,
-                                .held_since_ms = since_ms};
+                                .held_since_ms = since_ms,
+                                .arrived_ms = to->arrived_ms};
     store_attempt(broker, attempt, &dispatch, sizeof dispatch, command_copy_size(copy));
 }

@@ -24,13 +24,13 @@ struct processor {
 /* Every request that a broker serves. */
 const struct processor *dispatch_table(size_t *count);
 
-/* Process a request of a client (not a response). */
-void dispatch_request(struct broker *broker, struct channel *channel,
-                      const struct command *command);
+/* Process a request of a client (not a response). `arrived_ms` is that of struct reply_to. */
+void dispatch_request(struct broker *broker, struct channel *channel, const struct command *command,
+                      uint64_t arrived_ms);
 
 /* Process a request again that a quota has held since that monotonic time, unless its channel is
  * gone. Takes the copy, which is from command_copy(). */
-void dispatch_held(struct broker *broker, uint64_t channel_id, struct command *copy,
+void dispatch_held(struct broker *broker, const struct reply_to *to, struct command *copy,
                    uint64_t since_ms);
 
 #endif

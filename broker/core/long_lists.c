@@ -55,8 +55,7 @@ static void on_parsed(struct broker *broker, struct store_job *job, enum status 
     if (status == STATUS_OK) {
         struct body_scope scope;
         body_scope_resume(&scope, list->copy->body, &list->parsed);
-        dispatch_held(broker, list->to.channel_id, list->copy,
-                      clock_monotonic_ms(broker->ports->clock));
+        dispatch_held(broker, &list->to, list->copy, clock_monotonic_ms(broker->ports->clock));
         body_scope_end(&scope);
     } else {
         broker_reply_status(broker, &list->to, status,

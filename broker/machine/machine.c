@@ -96,6 +96,11 @@ uint64_t machine_entry_position(const struct machine *machine)
     return machine->entry_position;
 }
 
+uint64_t machine_entry_index(const struct machine *machine)
+{
+    return machine->entry_index;
+}
+
 uint64_t machine_applied_index(const struct machine *machine)
 {
     return machine->meta.applied_index;

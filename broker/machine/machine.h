@@ -312,6 +312,8 @@ void machine_close(struct machine *machine);
 
 /* Log index up to which the state is complete; 0 in an empty one. */
 uint64_t machine_applied_index(const struct machine *machine);
+/* Of the entry that is being applied. */
+uint64_t machine_entry_index(const struct machine *machine);
 /* Of the payload of the entry that was applied last; 0 if none has been since the start. */
 uint64_t machine_entry_position(const struct machine *machine);
 uint64_t machine_clock_ms(const struct machine *machine);

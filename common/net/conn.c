@@ -314,6 +314,11 @@ bool conn_has_cluster_key(const struct conn *conn)
     return conn->session != NULL && tls_session_has_cluster_key(conn->session);
 }
 
+uint64_t conn_backlog_ms(const struct conn *conn)
+{
+    return conn->backlog_ms;
+}
+
 uint64_t conn_id(const struct conn *conn)
 {
     return conn->id;

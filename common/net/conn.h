@@ -128,6 +128,9 @@ bool conn_established(const struct conn *conn);
 const char *conn_obstacle(const struct conn *conn);
 bool conn_encrypted(const struct conn *conn);
 bool conn_has_cluster_key(const struct conn *conn);
+/* The loop's time at the first read since all earlier input was handed out. The frame in on_command
+ * may have been waiting by then. */
+uint64_t conn_backlog_ms(const struct conn *conn);
 /* The other end. */
 struct host conn_peer(const struct conn *conn);
 /* A number unique in this process' loop, for looking a connection up after waiting. */

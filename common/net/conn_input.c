@@ -112,6 +112,10 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
     }
     struct buf *to = conn->session == NULL ? &conn->in : &conn->encrypted;
     bool filled = (size_t)size == buffer->len;
+    if (!conn->read_filled && conn->in.size == 0) {
+        conn->backlog_ms = uv_now(conn->tcp.loop);
+    }
+    conn->read_filled = filled;
     to->size += (size_t)size;
     receive(conn);
     size_t size_max = conn_may_keep_buffers(conn) ? READ_SIZE_MAX : CONN_SMALL_SIZE;

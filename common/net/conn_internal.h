@@ -47,7 +47,9 @@ struct conn {
     uint64_t id;
     uint64_t idle_timeout_ms;
     unsigned unheard_timeout_ms;
-    uint64_t active_ms; /* Loop time of the last frame either way. */
+    uint64_t active_ms;  /* Loop time of the last frame either way. */
+    uint64_t backlog_ms; /* See conn_backlog_ms(). */
+    bool read_filled;    /* The last read may have left bytes in the socket. */
     struct tls *tls;
     struct tls_session *session; /* NULL: nothing is encrypted, or not known yet. */
     struct buf encrypted;        /* Received, for the session. */

@@ -36,6 +36,8 @@ enum { LIST_DELAYED_MAX = 1000 };
 #define FIELD_FORWARD_HOST "rmqHost"
 /* Whom the forwarder authenticated (broker/core/access/access.h). */
 #define FIELD_FORWARD_USER "rmqUser"
+/* The command may have waited through a freeze of the forwarder. */
+#define FIELD_LATE "rmqLate"
 
 /* Of PROPOSE: only the leader of this term may log the batch, and it must not forward it. */
 #define FIELD_FORWARD_TERM "rmqTerm"

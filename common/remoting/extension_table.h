@@ -180,12 +180,14 @@
         "From the gateway. Changes the subscriptions; returns `stamp`. `!` before a name: this"    \
         " broker group is its home. "                                                              \
         "Action 4 returns the client's names, and 5 adds names without evicting anybody")          \
-    SERVED(LITE_POP, 7191, LEADER, ACL_SUB, TOPIC_GROUP, MESSAGES, REQ_READS, process_lite_pop,    \
+    SERVED(LITE_POP, 7191, LEADER, ACL_SUB, TOPIC_GROUP, MESSAGES, REQ_READS | REQ_COUNTS_LATE,    \
+        process_lite_pop,                                                                          \
         "`topic`, `consumerGroup`, `clientId`, `maxMsgNums`, `invisibleTime`, `pollTime`, "        \
         "`attemptId`",                                                                             \
         "From the gateway. As POP_MESSAGE, with the lite topics' offsets. Without `maxMsgNums`"    \
         " it only returns `hasMsg`")                                                               \
-    SERVED(LITE_SETTLE, 7192, HERE, ACL_SUB, TOPIC_GROUP, MESSAGES, 0, process_lite_settle,        \
+    SERVED(LITE_SETTLE, 7192, HERE, ACL_SUB, TOPIC_GROUP, MESSAGES, REQ_COUNTS_LATE,               \
+        process_lite_settle,                                                                       \
         "`topic`, `consumerGroup`, `liteTopic`, `extraInfo`; `invisibleTime`, `keepHandle`, "      \
         "`suspend`, `undelivered`",                                                                \
         "From the gateway. Changes a delivery's time, or without `invisibleTime` acknowledges "    \

@@ -62,6 +62,13 @@ struct overdraft {
     size_t bytes;
 };
 
+/* How old a connection's requests may be; see replication/late_requests.h. Monotonic times. */
+struct channel_input {
+    uint64_t backlog_ms;   /* From the host: since when input has waited without a break; or 0. */
+    uint64_t heard_ms;     /* Of its last request, or of its opening. */
+    uint64_t held_back_ms; /* Requests before this time may have waited in the network. */
+};
+
 /* Stands for the batch of an operation that was relayed: only the leader knows when it ends. */
 #define BATCH_RELAYED UINT64_MAX
 
@@ -91,6 +98,7 @@ struct channel {
     uint64_t last_batch; /* The number of the proposer's last batch with an operation of it. */
     enum channel_place place;
     struct handover handover;
+    struct channel_input input;
     uint64_t failed_logins;
     uint64_t first_index;   /* The applied index at its first request. */
     uint64_t consumed_ms;   /* Monotonic time of its last pull or commit. */

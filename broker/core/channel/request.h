@@ -16,6 +16,7 @@ struct reply_to {
     int32_t opaque;
     uint8_t serialize_type;
     bool oneway;
+    uint64_t arrived_ms;  /* Monotonic; see replication/late_requests.h. */
     struct serial serial; /* Numbers the one operation that stores the request's messages. */
 };
 

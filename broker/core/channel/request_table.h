@@ -46,6 +46,16 @@ enum request_trait {
     REQ_IDEMPOTENT = 1 << 7,
     /* The request may be sent again under the same serial, which deduplicates it (serial.h). */
     REQ_NUMBERED = 1 << 8,
+    /* The request could undo something newer, so it is rejected if it is late
+     * (replication/late_requests.h). REQUEST_TRAITS() adds this trait to every change that lacks
+     * the next one. */
+    REQ_UNDOES = 1 << 9,
+    /* The request is true however late it comes. Of an offset commit, that holds only for a rise.
+     */
+    REQ_COUNTS_LATE = 1 << 10,
+    /* Even a replica that has led throughout its freeze rejects the request if it is late, because
+     * it may read a newer one from another connection first. */
+    REQ_NEVER_LATE = 1 << 11,
 };
 
 /* These two functions look up a request code in the table. For a code that no broker serves, they
@@ -54,13 +64,17 @@ enum request_changes request_changes(int32_t code);
 bool request_has_trait(int32_t code, enum request_trait trait);
 
 /* The traits of a row. A request that changes nothing and needs only a right to read is idempotent.
- */
-#define REQUEST_TRAITS(right, changes, traits)                                                     \
-    ((traits) | (CHANGES_##changes == CHANGES_NOTHING && ((right) & (ACL_GET | ACL_LIST)) != 0     \
-                     ? REQ_IDEMPOTENT                                                              \
-                     : 0))
-
+ * Nodes' requests among each other, which need every right, are guarded by terms. */
 // clang-format off
+#define REQUEST_TRAITS(right, changes, traits)                                                     \
+    ((traits) |                                                                                    \
+     (CHANGES_##changes == CHANGES_NOTHING && ((right) & (ACL_GET | ACL_LIST)) != 0                \
+          ? REQ_IDEMPOTENT : 0) |                                                                  \
+     (((traits) & REQ_COUNTS_LATE) == 0 &&                                                         \
+      (CHANGES_##changes != CHANGES_NOTHING ||                                                     \
+       ((right) != ACL_ALL && ((right) & (ACL_CREATE | ACL_UPDATE | ACL_DELETE)) != 0))            \
+          ? REQ_UNDOES : 0))
+
 #define APACHE_REQUEST_TABLE(SERVED)                                                               \
     SERVED(SEND_MESSAGE, HERE, ACL_PUB, SEND, MESSAGES,                                            \
         REQ_SENDS | REQ_WRITES | REQ_FOLLOWS_ROUTE | REQ_NUMBERED, process_send)                   \
@@ -69,7 +83,7 @@ bool request_has_trait(int32_t code, enum request_trait trait);
     SERVED(QUERY_MESSAGE, HERE, ACL_READ, TOPIC, NOTHING, REQ_SALVAGES, process_query_message)     \
     SERVED(QUERY_CONSUMER_OFFSET, LEADER, ACL_READ, TOPIC_GROUP, NOTHING, 0, process_query_offset) \
     SERVED(UPDATE_CONSUMER_OFFSET, HERE, ACL_SUB | ACL_UPDATE, TOPIC_GROUP, MESSAGES,              \
-        REQ_IDEMPOTENT, process_update_offset)                                                     \
+        REQ_IDEMPOTENT | REQ_COUNTS_LATE, process_update_offset)                                   \
     SERVED(UPDATE_AND_CREATE_TOPIC, LEADER, ACL_CREATE, TOPIC, METADATA, 0, process_put_topic)     \
     SERVED(UPDATE_AND_CREATE_TOPIC_LIST, LEADER, ACL_CREATE, TOPIC_LIST, METADATA, 0,              \
         process_put_topics)                                                                        \
@@ -90,14 +104,14 @@ bool request_has_trait(int32_t code, enum request_trait trait);
     SERVED(UNREGISTER_CLIENT, BOTH, ACL_SUB, UNREGISTER, NOTHING,                                  \
         REQ_IDEMPOTENT, process_unregister)                                                        \
     SERVED(CONSUMER_SEND_MSG_BACK, LEADER, ACL_SUB, GROUP_FIELD, MESSAGES,                         \
-        REQ_WRITES | REQ_NUMBERED, process_send_back)                                              \
+        REQ_WRITES | REQ_NUMBERED | REQ_COUNTS_LATE, process_send_back)                            \
     SERVED(END_TRANSACTION, HERE, ACL_PUB, STORED, MESSAGES,                                       \
-        REQ_FOLLOWS_ROUTE | REQ_NUMBERED, process_end_transaction)                                 \
+        REQ_FOLLOWS_ROUTE | REQ_NUMBERED | REQ_COUNTS_LATE, process_end_transaction)               \
     SERVED(GET_CONSUMER_LIST_BY_GROUP, LEADER, ACL_READ, GROUP, NOTHING, 0, process_consumer_list) \
     SERVED(LOCK_BATCH_MQ, LEADER, ACL_SUB, LOCKS, MESSAGES,                                        \
         REQ_IDEMPOTENT, process_lock_queues)                                                       \
     SERVED(UNLOCK_BATCH_MQ, LEADER, ACL_SUB, LOCKS, MESSAGES,                                      \
-        REQ_IDEMPOTENT, process_unlock_queues)                                                     \
+        REQ_IDEMPOTENT | REQ_NEVER_LATE, process_unlock_queues)                                    \
     SERVED(GET_ALL_CONSUMER_OFFSET, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_all_offsets)     \
     SERVED(GET_ALL_DELAY_OFFSET, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_delay_offsets)      \
     SERVED(CHECK_CLIENT_CONFIG, HERE, ACL_SUB, CLIENT_CHECK, NOTHING,                              \
@@ -140,9 +154,9 @@ bool request_has_trait(int32_t code, enum request_trait trait);
         REQ_SENDS | REQ_WRITES | REQ_FOLLOWS_ROUTE | REQ_NUMBERED, process_send)                   \
     SERVED(QUERY_CONSUME_QUEUE, LEADER, ACL_GET, TOPIC, NOTHING, 0, process_query_queue)           \
     SERVED(SEND_REPLY_MESSAGE, LEADER, ACL_PUB, SEND, MESSAGES,                                    \
-        REQ_ASKS_CLIENT | REQ_IDEMPOTENT, process_send_reply)                                      \
+        REQ_ASKS_CLIENT | REQ_IDEMPOTENT | REQ_COUNTS_LATE, process_send_reply)                    \
     SERVED(SEND_REPLY_MESSAGE_V2, LEADER, ACL_PUB, SEND, MESSAGES,                                 \
-        REQ_ASKS_CLIENT | REQ_IDEMPOTENT, process_send_reply)                                      \
+        REQ_ASKS_CLIENT | REQ_IDEMPOTENT | REQ_COUNTS_LATE, process_send_reply)                    \
     SERVED(GET_ALL_PRODUCER_INFO, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_all_producers)     \
     SERVED(DELETE_EXPIRED_COMMITLOG, HERE, ACL_UPDATE, CLUSTER, NOTHING, 0, process_housekeeping)  \
     SERVED(GET_TOPIC_CONFIG, LEADER, ACL_PUB | ACL_READ, TOPIC, NOTHING, 0, process_get_topic)     \
@@ -151,7 +165,7 @@ bool request_has_trait(int32_t code, enum request_trait trait);
     SERVED(LITE_PULL_MESSAGE, HERE, ACL_SUB, TOPIC_GROUP, NOTHING,                                 \
         REQ_READS | REQ_FOLLOWS_ROUTE | REQ_SALVAGES | REQ_IDEMPOTENT, process_pull)               \
     SERVED(RECALL_MESSAGE, LEADER, ACL_PUB, TOPIC, MESSAGES,                                       \
-        REQ_IDEMPOTENT, process_recall)                                                            \
+        REQ_IDEMPOTENT | REQ_COUNTS_LATE, process_recall)                                          \
     SERVED(QUERY_ASSIGNMENT, LEADER, ACL_SUB, ASSIGNMENT, NOTHING,                                 \
         REQ_IDEMPOTENT, process_query_assignment)                                                  \
     SERVED(SET_MESSAGE_REQUEST_MODE, HERE, ACL_UPDATE, MODE, METADATA, 0, process_set_mode)        \
@@ -167,10 +181,10 @@ bool request_has_trait(int32_t code, enum request_trait trait);
     SERVED(AUTH_DELETE_ACL, LEADER, ACL_UPDATE, CLUSTER, NOTHING, 0, process_change_user)          \
     SERVED(AUTH_GET_ACL, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_read_users)                 \
     SERVED(AUTH_LIST_ACL, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_read_users)                \
-    SERVED(POP_MESSAGE, LEADER, ACL_SUB, TOPIC_GROUP, MESSAGES, REQ_READS | REQ_FOLLOWS_ROUTE,     \
-        process_pop)                                                                               \
+    SERVED(POP_MESSAGE, LEADER, ACL_SUB, TOPIC_GROUP, MESSAGES,                                    \
+        REQ_READS | REQ_FOLLOWS_ROUTE | REQ_COUNTS_LATE, process_pop)                              \
     SERVED(ACK_MESSAGE, HERE, ACL_SUB, TOPIC_GROUP, MESSAGES,                                      \
-        REQ_FOLLOWS_ROUTE | REQ_IDEMPOTENT, process_ack)                                           \
+        REQ_FOLLOWS_ROUTE | REQ_IDEMPOTENT | REQ_COUNTS_LATE, process_ack)                         \
     SERVED(PEEK_MESSAGE, LEADER, ACL_SUB, TOPIC_GROUP, NOTHING,                                    \
         REQ_READS | REQ_IDEMPOTENT, process_peek)                                                  \
     SERVED(CHANGE_MESSAGE_INVISIBLETIME, HERE, ACL_SUB, TOPIC_GROUP, MESSAGES,                     \
@@ -178,7 +192,7 @@ bool request_has_trait(int32_t code, enum request_trait trait);
     SERVED(NOTIFICATION, LEADER, ACL_SUB, TOPIC_GROUP, NOTHING, REQ_READS, process_notification)   \
     SERVED(POLLING_INFO, LEADER, ACL_READ, TOPIC_GROUP, NOTHING, 0, process_polling_info)          \
     SERVED(BATCH_ACK_MESSAGE, HERE, ACL_SUB, BATCH_ACK, MESSAGES,                                  \
-        REQ_IDEMPOTENT, process_batch_ack)
+        REQ_IDEMPOTENT | REQ_COUNTS_LATE, process_batch_ack)
 // clang-format on
 
 #endif

@@ -78,8 +78,8 @@ static int64_t within(struct broker *broker, const struct place_header *place,
         .queue_id = place->queue_id,
         .offset = queue->offset_next,
     };
-    enum status status =
-        commit_propose(broker, (struct operation_commit){.commit = commit}, &(struct waiter){0});
+    enum status status = commit_propose(broker, (struct operation_commit){.commit = commit}, false,
+                                        &(struct waiter){0});
     (void)status; // Asked again, it is tried again.
     return queue->offset_next;
 }
@@ -183,9 +183,11 @@ static enum status take_over(struct broker *broker, struct operation_commit told
     told.sets = false;
     enum { BOTH_SIZE = 4096 }; // In one entry, so that nobody sees the lower offset.
     enum status status = proposer_begin(&broker->proposer, BOTH_SIZE, &(struct buf *){NULL});
-    status = status == STATUS_OK ? commit_propose(broker, back, &(struct waiter){0}) : status;
-    return status == STATUS_PENDING || status == STATUS_OK ? commit_propose(broker, told, waiter)
-                                                           : status;
+    status =
+        status == STATUS_OK ? commit_propose(broker, back, false, &(struct waiter){0}) : status;
+    return status == STATUS_PENDING || status == STATUS_OK
+               ? commit_propose(broker, told, false, waiter)
+               : status;
 }
 
 enum status process_update_offset(struct broker *broker, struct request *request)
@@ -244,9 +246,10 @@ enum status process_update_offset(struct broker *broker, struct request *request
                    channel_consumes_in(request->channel, place.group) == NULL,
         .follows = reset_note_commit(broker, request, &commit, &state),
     };
-    return commit.offset > popped && !is_among_popped && told.follows >= state.reset.index
+    bool late = request_is_late(broker, &request->to);
+    return commit.offset > popped && !is_among_popped && told.follows >= state.reset.index && !late
                ? take_over(broker, told, popped, &waiter)
-               : commit_propose(broker, told, &waiter);
+               : commit_propose(broker, told, late, &waiter);
 }
 
 enum status process_search_offset(struct broker *broker, struct request *request)

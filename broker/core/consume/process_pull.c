@@ -79,7 +79,7 @@ static enum status take_note(struct broker *broker, const struct pull *pull)
     *kept = *pull;
     const struct waiter waiter = {.done = on_released, .to = pull->to, .context = kept};
     enum status status =
-        commit_propose(broker, (struct operation_commit){commit, .at_once = true}, &waiter);
+        commit_propose(broker, (struct operation_commit){commit, .at_once = true}, false, &waiter);
     if (status != STATUS_PENDING) {
         free(kept);
     }
@@ -116,7 +116,8 @@ static void commit_offset(struct broker *broker, const struct request *request,
     const struct operation_commit told = {
         commit, .at_once = position_watch_is_new(broker, commit.topic),
         .follows = reset_note_commit(broker, request, &commit, state)};
-    (void)(commit_propose(broker, told, &(struct waiter){.rides = true}) == STATUS_OK);
+    bool late = request_is_late(broker, &request->to);
+    (void)(commit_propose(broker, told, late, &(struct waiter){.rides = true}) == STATUS_OK);
 }
 
 static enum status judge(struct broker *broker, struct request *request,

@@ -15,8 +15,9 @@ struct note {
     struct map_node node;
     uint64_t key[4];
     struct since_reset {
-        uint64_t index; /* Of the reset. */
+        struct offset_reset reset;
         bool followed;
+        bool chooses;  /* Its consumer decides where to pull, as a push consumer does not. */
         int64_t first; /* The range that was pulled. */
         int64_t end;
         int64_t carried; /* In the first pull. A hung consumer goes on committing this offset. */
@@ -48,8 +49,8 @@ static struct since_reset *note_of(struct broker *broker, uint64_t channel_id,
         reset_notes_trim(notes, NOTES_MAX - 1);
         map_put(notes, &note->node, slice_of(memcpy(note->key, key, sizeof key), sizeof key));
     }
-    if (reset != NULL && note->since.index != reset->index) {
-        note->since = (struct since_reset){.index = reset->index, .first = INT64_MAX};
+    if (reset != NULL && note->since.reset.index != reset->index) {
+        note->since = (struct since_reset){.reset = *reset, .first = INT64_MAX};
     }
     return &note->since;
 }
@@ -67,6 +68,11 @@ static bool pushes(const struct broker *broker, struct slice group)
     return members != NULL && members->consume_type != CONSUME_ACTIVELY;
 }
 
+static bool offset_agrees(const struct offset_state *state, int64_t offset)
+{
+    return state->held ? offset == state->offset : !offset_undoes(&state->reset, offset);
+}
+
 /* The consumer has received all messages before at->offset. */
 static void note_fetched(struct broker *broker, uint64_t channel_id, const struct offset_commit *at,
                          const struct offset_state *state)
@@ -78,19 +84,33 @@ static void note_fetched(struct broker *broker, uint64_t channel_id, const struc
     }
 }
 
+/* A consumer that chooses to read beyond the reset will commit there, perhaps over another
+ * connection or from another process. One that is in doubt has only prefetched. */
+static void note_position(struct broker *broker, uint64_t channel_id,
+                          const struct offset_commit *at, const struct since_reset *since)
+{
+    if (replay_doubt(broker, channel_id, at) != DOUBT_NONE) {
+        reset_guard_prolong(broker, at);
+    } else if (since->chooses && offset_undoes(&since->reset, at->offset)) {
+        reset_guard_end(broker, at, since->reset.index);
+    }
+}
+
 bool reset_note_pull(struct broker *broker, const struct request *request,
                      const struct pull_header *pull, const struct offset_state *state)
 {
     const struct channel *channel = request->channel;
     const struct offset_reset *reset = &state->reset;
-    if (reset->index == 0 || (state->held && pull->offset != state->offset)) {
+    if (reset->index == 0 || (state->held && pull->offset != state->offset) ||
+        late_request_precedes(broker, &request->to, reset->index)) {
         return true;
     }
     const struct offset_commit at = {pull->group, pull->topic, pull->queue_id,
                                      .offset = pull->offset};
+    bool guarded = reset_is_guarded(broker, &at, state);
     struct since_reset *since = note_of(broker, channel->id, &at, reset);
     bool carries = (pull->sys_flag & PULL_COMMIT_OFFSET) != 0;
-    if (since->first == INT64_MAX && !since->followed) {
+    if (since->first == INT64_MAX && !since->followed && guarded) {
         // Only push consumers carry commits, and they never choose their own position.
         if (carries && offset_undoes(reset, pull->offset) &&
             offset_undoes(reset, pull->commit_offset)) {
@@ -110,6 +130,8 @@ bool reset_note_pull(struct broker *broker, const struct request *request,
         note_fetched(broker, channel->id, &at, state);
     }
     since->first = i64_min(since->first, pull->offset);
+    since->chooses = !carries && !pushes(broker, pull->group);
+    note_position(broker, channel->id, &at, since);
     return true;
 }
 
@@ -123,7 +145,47 @@ void reset_note_pulled(struct broker *broker, uint64_t channel_id, const struct 
         broker->consume->reset_notes.count == 0 ? NULL : note_of(broker, channel_id, next, NULL);
     if (since != NULL) {
         since->end = i64_max(since->end, next->offset);
+        note_position(broker, channel_id, next, since);
     }
+}
+
+/* Whether the commit is the old offset of a consumer that may still be working on a replay. */
+static bool is_in_doubt(struct broker *broker, const struct channel *channel,
+                        const struct offset_commit *commit, const struct offset_state *state,
+                        const struct since_reset *since)
+{
+    enum replay_doubt doubt = replay_doubt(broker, channel->id, commit);
+    if (doubt == DOUBT_NONE) {
+        return false;
+    }
+    bool pulls = !pushes(broker, commit->group);
+    if (commit->offset > state->reset.to && offset_undoes(&state->reset, commit->offset)) {
+        if (commit->offset <= since->end && pulls) {
+            note_fetched(broker, channel->id, commit, state); // A paused queue is not pulled again.
+        }
+        return true;
+    }
+    // While the C++ client fetches, it returns to its old offset whenever its cache runs empty.
+    if (offset_agrees(state, commit->offset) && (doubt != DOUBT_FETCHING || pulls)) {
+        replay_doubt_set(broker, channel->id, commit, DOUBT_NONE);
+    }
+    return false;
+}
+
+/* Whether the connection has shown that its consumer knows of the reset, or began after it. */
+static bool has_followed(const struct broker *broker, const struct request *request,
+                         const struct offset_commit *commit, const struct offset_state *state,
+                         struct since_reset *since)
+{
+    int64_t offset = commit->offset;
+    bool pulls = !pushes(broker, commit->group);
+    // A hung consumer holds the message at its offset, so that is never the queue's end.
+    bool hangs = offset == since->carried && offset < state->end;
+    bool seeks = offset == since->first && pulls;
+    bool was_pulled = (offset > since->first || seeks) && offset <= since->end && !hangs;
+    since->followed = since->followed || offset_agrees(state, offset) || was_pulled;
+    return since->followed || (!may_have_run_before(request->channel, &state->reset) && pulls &&
+                               request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET);
 }
 
 uint64_t reset_note_commit(struct broker *broker, const struct request *request,
@@ -131,33 +193,22 @@ uint64_t reset_note_commit(struct broker *broker, const struct request *request,
 {
     const struct channel *channel = request->channel;
     const struct offset_reset *reset = &state->reset;
-    if (channel->consumed_ms == 0 && !position_commit_is_consumers(request, commit->group)) {
+    if (late_request_precedes(broker, &request->to, reset->index)) {
+        return 0;
+    }
+    if (channel->consumed_ms == 0 && !position_commit_is_consumers(request, commit->group) &&
+        !request_is_late(broker, &request->to)) {
         return FOLLOWS_EVERY_RESET; // A tool's.
     }
     if (reset->index == 0) {
         return 0;
     }
+    bool guarded = reset_is_guarded(broker, commit, state);
     struct since_reset *since = note_of(broker, channel->id, commit, reset);
-    int64_t offset = commit->offset;
-    bool agrees = state->held ? offset == state->offset : !offset_undoes(reset, offset);
-    enum replay_doubt doubt = replay_doubt(broker, channel->id, commit);
-    if (doubt != DOUBT_NONE && offset > reset->to && offset_undoes(reset, offset)) {
-        if (offset <= since->end && !pushes(broker, commit->group)) {
-            note_fetched(broker, channel->id, commit, state); // A paused queue is not pulled again.
-        }
+    if (is_in_doubt(broker, channel, commit, state, since) ||
+        (guarded && !has_followed(broker, request, commit, state, since))) {
+        reset_guard_prolong(broker, commit);
         return 0;
     }
-    // While the C++ client fetches, it returns to its old offset whenever its cache runs empty.
-    if (doubt != DOUBT_NONE && agrees &&
-        (doubt != DOUBT_FETCHING || !pushes(broker, commit->group))) {
-        replay_doubt_set(broker, channel->id, commit, DOUBT_NONE);
-    }
-    // A hung consumer holds the message at its offset, so that is never the queue's end.
-    bool hangs = offset == since->carried && offset < state->end;
-    bool seeks = offset == since->first && !pushes(broker, commit->group);
-    bool was_pulled = (offset > since->first || seeks) && offset <= since->end && !hangs;
-    bool is_new = !may_have_run_before(channel, reset) && !pushes(broker, commit->group) &&
-                  request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET;
-    since->followed = since->followed || agrees || was_pulled;
-    return since->followed || is_new ? reset->index : 0;
+    return reset->index;
 }

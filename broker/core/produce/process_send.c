@@ -74,10 +74,6 @@ enum status process_send(struct broker *broker, struct request *request)
                             "a send needs producerGroup, topic, queueId, sysFlag, bornTimestamp "
                             "and flag");
     }
-    if (late_send_arrives(broker, request)) {
-        return request_fail(request, STATUS_NO_LEADER,
-                            "the send may have waited while this replica was frozen; repeat it");
-    }
     send.unusual = send_properties_unusual(send.header.properties, send.header.batch);
     status = check(broker, request, &send);
     if (status == STATUS_OK && send.unusual.size > 0) {

@@ -139,7 +139,7 @@ static void release(struct broker *broker, struct throttle *throttle, struct hel
         broker_reply_status(broker, &held->to, STATUS_SHUTTING_DOWN, NULL);
         free(held->command);
     } else {
-        broker->redispatch->held(broker, held->to.channel_id, held->command, held->since_ms);
+        broker->redispatch->held(broker, &held->to, held->command, held->since_ms);
     }
     free(held);
 }

@@ -4,13 +4,6 @@
 #include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/state/feature.h"
 
-static bool is_in_touch(const struct broker *broker)
-{
-    const struct broker_ports *ports = broker->ports;
-    return broker_leads(broker) ? ports->quorum_fresh(ports->context)
-                                : ports->members.hears_leader(ports->members.context);
-}
-
 static uint64_t *batch_of(struct broker *broker, const struct offset_commit *commit)
 {
     uint64_t hash = map_hash(commit->group) + (map_hash(commit->topic) >> 1);
@@ -21,6 +14,19 @@ static uint64_t *batch_of(struct broker *broker, const struct offset_commit *com
 static bool is_under_way(struct broker *broker, const struct offset_commit *commit)
 {
     return proposer_has_batch_through(&broker->proposer, *batch_of(broker, commit));
+}
+
+/* Whether the commit may be old, and was judged without knowing the queue's last reset. Even if it
+ * would not undo all of that reset, it could skip a part of the replay. */
+static bool precedes_reset(const struct broker *broker, const struct operation_commit *told)
+{
+    const struct offset_commit *at = &told->commit;
+    if (told->deadline_ms >= broker_now_ms(broker) ||
+        machine_queue_find(broker->machine, at->topic, at->queue_id) == NULL) {
+        return false;
+    }
+    const struct offset_state state = machine_offset_state(broker->machine, at);
+    return !state.held && told->follows < state.reset.index;
 }
 
 static bool needs_no_entry(struct broker *broker, const struct operation_commit *told)
@@ -63,7 +69,8 @@ bool commit_absorbs(struct broker *broker, const struct operation *operation, bo
         return false;
     }
     const struct operation_commit told = operation_commit_at(operation, 0);
-    if (!repeated && needs_no_entry(broker, &told)) {
+    if ((operation->type == OPERATION_COMMIT && precedes_reset(broker, &told)) ||
+        (!repeated && needs_no_entry(broker, &told))) {
         return true;
     }
     prepare_entry(broker, &told, entry);
@@ -87,26 +94,26 @@ static void put_below_level_7(const struct broker *broker, const struct operatio
     }
 }
 
-enum status commit_propose(struct broker *broker, struct operation_commit told,
+enum status commit_propose(struct broker *broker, struct operation_commit told, bool late,
                            const struct waiter *waiter)
 {
     enum { LOWERS_WITHIN_MS = 3000 };
     told.sets = told.sets && machine_has(broker->machine, CAPABILITY_LOWER_COMMITS);
-    told.deadline_ms = told.sets ? broker_now_ms(broker) + LOWERS_WITHIN_MS : 0;
+    told.deadline_ms = told.sets && !late ? broker_now_ms(broker) + LOWERS_WITHIN_MS : 0;
     // A follower leaves to its leader all that could lower the offset or gets a response.
     bool has_commit = machine_has(broker->machine, CAPABILITY_LASTING_RESETS);
     bool judges = broker_leads(broker) || (!told.at_once && !(told.sets && has_commit));
-    if (judges && needs_no_entry(broker, &told)) {
+    if (judges && ((late && precedes_reset(broker, &told)) || needs_no_entry(broker, &told))) {
         return STATUS_OK;
     }
     enum offset_verdict verdict = machine_offset_foresee(broker->machine, &told);
-    if (verdict == OFFSET_MOVED && !is_in_touch(broker)) {
+    if (verdict == OFFSET_MOVED && !broker_is_in_touch(broker)) {
         return STATUS_NO_LEADER;
     }
     // A commit that is progress now must not lower the offset if it reaches the log late.
     const struct broker_ports *ports = broker->ports;
-    if (!is_in_touch(broker) || (!judges && !told.at_once && verdict != OFFSET_MOVED &&
-                                 ports->leader_out(ports->context) == NULL)) {
+    if (!broker_is_in_touch(broker) || (!judges && !told.at_once && verdict != OFFSET_MOVED &&
+                                        ports->leader_out(ports->context) == NULL)) {
         told.deadline_ms = 0;
     } else if (judges && verdict != OFFSET_MOVED && !is_under_way(broker, &told.commit)) {
         told.sets = false;

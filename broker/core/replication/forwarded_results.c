@@ -52,7 +52,8 @@ bool forwarded_results_deliver(struct proposer *proposer, struct batch *batch, s
 }
 
 /* All operations must be readable before the first is taken over. */
-static enum status count_operations(struct slice payload, uint32_t *count, bool *repeats)
+static enum status survey(struct broker *broker, struct slice payload, uint32_t *count,
+                          bool *repeats)
 {
     struct entry_reader reader;
     struct operation operation;
@@ -63,6 +64,9 @@ static enum status count_operations(struct slice payload, uint32_t *count, bool 
         *count += status == STATUS_OK;
         *repeats |= status == STATUS_OK && operation.type == OPERATION_SERIAL &&
                     operation.serial.age_ms > 0;
+        if (status == STATUS_OK && operation.type == OPERATION_COMMIT) {
+            reset_guard_on_forwarded(broker, &operation.commit);
+        }
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
@@ -91,7 +95,7 @@ enum status proposer_process_forwarded(struct broker *broker, struct request *re
     int64_t term = 0;
     bool of_term = command_i64(request->command, FIELD_FORWARD_TERM, true, &term) == STATUS_OK;
     bool leads = broker_leads(broker) && (!of_term || (uint64_t)term == broker->state.term);
-    enum status status = leads ? count_operations(payload, &count, &repeats) : STATUS_NOT_LEADER;
+    enum status status = leads ? survey(broker, payload, &count, &repeats) : STATUS_NOT_LEADER;
     struct buf *entry = NULL;
     if (status == STATUS_OK) {
         status = count == 0 || payload.size > ENTRY_SIZE_MAX

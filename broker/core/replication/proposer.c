@@ -1,6 +1,7 @@
 #include "broker/core/replication/proposer.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/channel/request_table.h"
 #include "broker/core/replication/batch_serials.h"
 #include "broker/core/replication/forwarded_results.h"
 #include "broker/machine/queues/serials.h"
@@ -138,6 +139,9 @@ void proposer_add(struct proposer *proposer, const struct waiter *waiter)
     bool asked = proposer->requester != NULL && proposer->broker->controller == NULL;
     added->of_leader = row->author == AUTHOR_LEADER || (row->author == AUTHOR_EITHER && !asked);
     added->of_leader |= waiter->forwarded_in_term;
+    added->undoes = proposer->requester != NULL &&
+                    request_has_trait(proposer->request_code, REQ_UNDOES) &&
+                    !request_has_trait(proposer->request_code, REQ_SENDS);
     batch->of_leader_count += added->of_leader;
     batch->awaited |= !waiter->rides;
     if (proposer->requester != NULL && proposer->requester->last_batch < batch->number) {
@@ -329,11 +333,11 @@ void proposer_turn(struct proposer *proposer)
         }
         struct broker *broker = proposer->broker;
         if (!broker_leads(broker) && !can_reach_leader(proposer)) {
-            proposer->late_sends.held_through = proposer->opened;
+            proposer->late.held_through = proposer->opened;
             return; // proposer_tick() bounds the wait.
         }
         bool own_term = batch->term != 0 && batch->term == term_led(proposer);
-        uint32_t late = own_term ? 0 : late_sends_mark(broker, batch);
+        uint32_t late = own_term ? 0 : late_requests_mark(broker, batch);
         if (late > 0) {
             drop_marked(proposer, batch, late, STATUS_NO_LEADER);
             continue;
@@ -457,7 +461,7 @@ void proposer_tick(struct proposer *proposer)
 {
     struct broker *broker = proposer->broker;
     uint64_t now = clock_monotonic_ms(broker->ports->clock);
-    late_sends_tick(broker);
+    late_requests_tick(broker);
     proposer_follow(proposer);
     LIST_FOREACH(at, &proposer->ready)
     {

@@ -9,7 +9,7 @@
 #define BROKER_CORE_REPLICATION_PROPOSER_H
 
 #include "broker/core/channel/request.h"
-#include "broker/core/replication/late_sends.h"
+#include "broker/core/replication/late_requests.h"
 #include "broker/machine/machine.h"
 
 struct broker;
@@ -40,6 +40,7 @@ struct waiter {
     bool rides;             /* No client awaits a response, so it may wait for the next entry. */
     bool of_leader;         /* private: the operation ends with its term (operation_authors.h). */
     bool forwarded_in_term; /* The same, because its follower repeats it to the next leader. */
+    bool undoes;            /* private: its request could undo something newer, and is no send. */
     bool dropped;           /* private: it is about to be taken out of its batch. */
     enum numbered numbered; /* private */
 };
@@ -71,6 +72,7 @@ struct batch {
 struct proposer {
     struct broker *broker;
     struct channel *requester; /* Of the request that is being processed; or NULL. */
+    int32_t request_code;      /* Its code. */
     bool rehearsing;           /* That request must change nothing (rehearsal.h). */
     struct list ready;         /* Closed or open batches not yet handed on, oldest first. */
     struct list proposed;      /* With the replica. */
@@ -87,7 +89,7 @@ struct proposer {
     uint64_t silent_connection; /* The last one on which a batch was not answered in time. */
     uint64_t proven_term;       /* Its leader has taken a batch of ours, and refused none since. */
     struct numbering numbering;
-    struct late_sends late_sends;
+    struct late_requests late;
 };
 
 void proposer_init(struct proposer *proposer, struct broker *broker);

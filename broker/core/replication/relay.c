@@ -282,6 +282,10 @@ static void send(struct relay *relay, struct relayed *relayed, const struct comm
     if (relayed->principal.size > 0) {
         command_add(&copy, FIELD_FORWARD_USER, buf_slice(&relayed->principal));
     }
+    if (!relayed->copy_only && request_is_late(broker, &relayed->to) &&
+        copy.field_count < HEADER_FIELDS_MAX) {
+        command_add(&copy, FIELD_LATE, slice_text("true"));
+    }
     command_encode(&copy, out);
     broker->ports->leader_flush(broker->ports->context);
     buf_close(&host);
@@ -311,6 +315,10 @@ static void send_held(struct relay *relay, struct relayed *relayed)
     // A one-way request counts without its client, who never waited for it.
     if (channel_of(relay, relayed) == NULL && (relayed->copy_only || !relayed->to.oneway)) {
         relayed_free(relay, relayed); // Nobody waits, and the leader would never forget the client.
+        return;
+    }
+    if (late_request_is_rejected(relay->broker, &relayed->to)) {
+        end(relay, relayed, STATUS_NO_LEADER);
         return;
     }
     struct buf scratch = {0};
@@ -593,7 +601,8 @@ void relay_on_leading(struct relay *relay)
             struct command request;
             enum status status = command_decode(buf_slice(&relayed->frame), &scratch, &request);
             ASSERT(status == STATUS_OK);
-            relay->broker->redispatch->request(relay->broker, channel, &request);
+            relay->broker->redispatch->request(relay->broker, channel, &request,
+                                               relayed->to.arrived_ms);
             buf_close(&scratch);
         }
         relayed_free(relay, relayed);

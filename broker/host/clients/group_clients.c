@@ -126,6 +126,7 @@ static void on_conn_command(struct conn *conn, const struct command *command, st
         channel->has_cluster_key || (!channel->from_gateway && conn_has_cluster_key(conn));
     count_bytes(client, connection_bytes_of(conn_encrypted(conn)));
     note_application(client, command);
+    channel->input.backlog_ms = conn_backlog_ms(conn);
     broker_on_command(&client->host->broker, channel, command);
     conn_set_trusted(conn, channel->has_cluster_key || channel->member_id != 0);
     conn_set_origin(conn, channel->host.address);

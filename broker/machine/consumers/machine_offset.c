@@ -156,6 +156,24 @@ void apply_progress(struct machine *machine, const struct operation *operation,
     result->status = found ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
+void apply_unguard(struct machine *machine, const struct operation *operation,
+                   struct operation_result *result)
+{
+    const struct operation_unguard *unguard = &operation->unguard;
+    struct offset_row *row = row_find(machine, unguard->group, unguard->topic);
+    const struct queue *queue = machine_queue_find(machine, unguard->topic, unguard->queue_id);
+    result->status = STATUS_NOT_FOUND;
+    if (row == NULL || queue == NULL) {
+        return;
+    }
+    struct offset_state state = offset_row_state(row, queue);
+    if (state.reset.index != 0 && state.reset.index == unguard->reset_index) {
+        state.reset.followed_index = RESET_UNGUARDED;
+        row_put(machine, row, queue->id, &state);
+        result->status = STATUS_OK;
+    }
+}
+
 enum status offset_move(struct machine *machine, struct slice group, struct topic *topic,
                         int32_t queue_id, int64_t offset)
 {

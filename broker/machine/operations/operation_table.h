@@ -184,6 +184,13 @@ struct operation_commit {
     uint64_t follows;     /* The index of the last reset that its sender has followed; or 0. */
 };
 
+struct operation_unguard {
+    struct slice group;
+    struct slice topic;
+    int32_t queue_id;
+    uint64_t reset_index; /* Another reset of that queue keeps its guard. */
+};
+
 enum { OFFSETS_MAX = 1024 };
 struct operation_offsets {
     uint32_t count;
@@ -815,7 +822,11 @@ struct operation_receipts {
     OWN(LOSS_DISMISS, 95, loss_dismiss, "An operator has dealt with lost work.",                   \
         (SPARING, 1, 1, LEADER, PASSES, NONE, 0), apply_loss_dismiss, foresee_nothing, any_body,   \
         MAP, TEXT(loss_dismiss.group, GROUP_NAME_MAX),                                             \
-        TEXT(loss_dismiss.topic, TOPIC_NAME_DERIVED_MAX), INT(loss_dismiss.seen_index))
+        TEXT(loss_dismiss.topic, TOPIC_NAME_DERIVED_MAX), INT(loss_dismiss.seen_index))            \
+    OWN(UNGUARD, 96, unguard, "No consumer from before a reset is left to undo it.",               \
+        (GUARD_ENDS, 1, 1, CLIENT, HELD, NONE, 0), apply_unguard, foresee_nothing, any_body,       \
+        MAP, TEXT(unguard.group, GROUP_NAME_MAX), TEXT(unguard.topic, TOPIC_NAME_DERIVED_MAX),     \
+        INT(unguard.queue_id), INT(unguard.reset_index))
 
 /* Lists of fields that several rows of OPERATION_TABLE share. */
 // NOLINTBEGIN(bugprone-macro-parentheses): these are paths of members.

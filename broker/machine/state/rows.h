@@ -69,6 +69,9 @@ struct offset_reset {
     int64_t farthest; /* The highest `from` of this reset and of those that it has corrected. */
 };
 
+/* As followed_index: an UNGUARD has ended the reset's guard. No commit has this index. */
+enum { RESET_UNGUARDED = 1 };
+
 /* From feature level 7 on, OFFSETS_END and a reset for each of the first queues may follow. */
 enum { OFFSETS_END = -2, OFFSET_RESET_SIZE = 40 };
 void offset_reset_encode(const struct offset_reset *reset, uint8_t *out);

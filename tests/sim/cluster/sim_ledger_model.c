@@ -595,6 +595,7 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
     case OPERATION_BACKUP:
     case OPERATION_RECEIPTS:
     case OPERATION_LOSS_DISMISS:
+    case OPERATION_UNGUARD:
         return; // It changes nothing that clients see.
     case OPERATION_CLOCK:
         ledger_lite_step(group, operation->clock.step_ms);

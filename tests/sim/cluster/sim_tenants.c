@@ -48,9 +48,9 @@ static struct tenants {
 } all;
 
 void __real_dispatch_request(struct broker *broker, struct channel *channel,
-                             const struct command *command);
+                             const struct command *command, uint64_t arrived_ms);
 void __wrap_dispatch_request(struct broker *broker, struct channel *channel,
-                             const struct command *command);
+                             const struct command *command, uint64_t arrived_ms);
 
 /* ---- Requests ---- */
 
@@ -320,7 +320,7 @@ static size_t passing_number(struct slice digits)
 }
 
 void __wrap_dispatch_request(struct broker *broker, struct channel *channel,
-                             const struct command *command)
+                             const struct command *command, uint64_t arrived_ms)
 {
     struct slice body = command->body;
     // A replica that is behind holds the request, and dispatches it again.
@@ -329,7 +329,7 @@ void __wrap_dispatch_request(struct broker *broker, struct channel *channel,
         machine_user_find(broker->machine, slice_text("passing")) == NULL) {
         all.unwelcome[passing_number(body)] = true;
     }
-    __real_dispatch_request(broker, channel, command);
+    __real_dispatch_request(broker, channel, command, arrived_ms);
 }
 
 static size_t number_of(const struct broker *broker)

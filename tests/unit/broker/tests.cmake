@@ -34,6 +34,7 @@ raftmq_unit_test(broker/core/replication/forward_errors SOURCES ${HARNESS} LINK 
 raftmq_unit_test(broker/core/txn/check_choice LINK raftmq_core)
 raftmq_unit_test(broker/core/txn/respondents SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/departures SOURCES ${HALVES} LINK raftmq_core)
+raftmq_unit_test(broker/core/replication/late_requests SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/riders SOURCES ${HALVES} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/repeats SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/replication/leader_terms SOURCES ${HALVES} LINK raftmq_core)

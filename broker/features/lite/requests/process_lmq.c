@@ -477,7 +477,7 @@ static enum status note_progress(struct broker *broker, const struct request *re
     seek->offset = header->commit_offset;
     seek->token = follows(broker, request, seek, &state);
     if (!cursor.moved && seek->offset > cursor.offset && seek->offset <= queue.next &&
-        !commit_is_stale(broker, request, seek, &cursor)) {
+        seek->token >= state.reset.index && !commit_is_stale(broker, request, seek, &cursor)) {
         // A failure is harmless, because the next pull carries the offset again.
         (void)propose_commit(broker, *seek, NULL);
     }
@@ -603,6 +603,10 @@ static enum status update_offset(struct broker *broker, struct request *request,
     }
     const struct offset_state state = lite_offset_state(&queue, &cursor);
     on->token = follows(broker, request, on, &state);
+    bool late = request_is_late(broker, &request->to);
+    if (late && (on->offset < state.offset || on->token < state.reset.index)) {
+        return STATUS_STALE;
+    }
     // If the queue does not exist, the offset can only be 0, so STATUS_NOT_FOUND counts as success.
     return propose_commit(broker, *on, &(struct waiter){.done = reply_deleted, .to = request->to});
 }

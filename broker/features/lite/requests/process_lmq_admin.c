@@ -81,21 +81,30 @@ static enum status tell_lag(const struct broker *broker, struct request *request
 
 /* --- Resets ------------------------------------------------------------------------------- */
 
+/* A reset until its operation has a result. */
+struct reset_call {
+    struct name topic;
+    struct buf body; /* Of the response. */
+};
+
 static void on_reset(struct broker *broker, const struct waiter *waiter,
                      const struct operation *operation, const struct operation_result *result)
 {
-    struct buf *body = waiter->context;
-    (void)operation;
+    struct reset_call *call = waiter->context;
+    if (result->status == STATUS_OK && operation != NULL) {
+        reset_guard_begin(broker, &(struct offset_commit){.group = operation->lite.group,
+                                                          .topic = name_slice(&call->topic)});
+    }
     if (result->status == STATUS_OK) {
         struct command response;
         reply_init(&response, &waiter->to, 0);
-        response.body = buf_slice(body);
+        response.body = buf_slice(&call->body);
         broker_reply(broker, &waiter->to, &response);
     } else {
         broker_reply_status(broker, &waiter->to, result->status, NULL);
     }
-    buf_close(body);
-    free(body);
+    buf_close(&call->body);
+    free(call);
 }
 
 /* Finds the target of an offset reset: the request's offset if it has one, or else the first
@@ -155,17 +164,19 @@ static enum status reset(struct broker *broker, struct request *request,
         return request_fail(request, STATUS_GROUP_UNKNOWN, "consumer group %.*s does not exist",
                             SLICE_ARGS(seek.group));
     }
-    struct buf *body = mem_zalloc(sizeof *body);
+    struct reset_call *call = mem_zalloc(sizeof *call);
+    struct buf *body = &call->body;
+    (void)name_set(&call->topic, subject->name.topic); // No consumer can name a longer one.
     offset_table_encode(&(struct queue_offset){.queue = subject->name, .offset = seek.offset}, 1,
                         body);
     status = lite_propose(broker, OPERATION_LITE_SEEK, &seek,
-                          &(struct waiter){.done = on_reset, .to = request->to, .context = body});
+                          &(struct waiter){.done = on_reset, .to = request->to, .context = call});
     if (status == STATUS_REHEARSED) {
         buf_put_slice(&request->body, buf_slice(body));
     }
     if (status != STATUS_PENDING) {
         buf_close(body);
-        free(body);
+        free(call);
     }
     return status;
 }

@@ -241,7 +241,7 @@ void catch_up_turn(struct broker *broker)
                 broker_reply_status(broker, &held->to, STATUS_NO_LEADER, REMARK_BEHIND);
             }
         } else if (channel != NULL) {
-            broker->redispatch->request(broker, channel, held->command);
+            broker->redispatch->request(broker, channel, held->command, held->to.arrived_ms);
         }
         free(held->command);
         free(held);

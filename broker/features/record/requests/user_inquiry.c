@@ -181,7 +181,7 @@ static void decide(struct broker *broker, struct user_inquiry *inquiry, struct c
         user.record = buf_slice(&inquiry->user.record);
     }
     access_suppose_user(broker->access, &user);
-    broker->redispatch->request(broker, channel, inquiry->command);
+    broker->redispatch->request(broker, channel, inquiry->command, inquiry->to.arrived_ms);
     access_suppose_user(broker->access, NULL);
 }
 

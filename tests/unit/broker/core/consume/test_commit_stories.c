@@ -7,6 +7,8 @@
 
 enum { TEXT_SIZE = 24, PERIOD_MS = 5100, MESSAGES = 400, BATCH = 20, PIPES_MAX = 8, NONE = -1 };
 
+enum { HEARTBEAT_MS = 36000, QUIET_MS = 121000, FROZEN_MS = 100000 };
+
 enum { LITE = -2 }; /* In place of a carried offset: the pull is a lite pull consumer's. */
 
 #define PUSH "CONSUME_PASSIVELY"
@@ -92,6 +94,14 @@ static void fetch(struct harness_pipe *pipe, int from, int until, int carried)
     }
 }
 
+static int query(struct harness_pipe *pipe)
+{
+    harness_send(pipe, REQUEST_QUERY_CONSUMER_OFFSET, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
+                 place->topic, "queueId", "0", NULL);
+    struct command answer = response(pipe);
+    return (int)expect_field(&answer, "offset");
+}
+
 static void send_commit(struct harness_pipe *pipe, int32_t flag, int offset)
 {
     harness_send(pipe, REQUEST_UPDATE_CONSUMER_OFFSET, 1, flag, NO_BODY, "consumerGroup", "G",
@@ -122,10 +132,7 @@ static void reset(int offset)
 static int64_t stored(void)
 {
     harness_advance(harness, PERIOD_MS);
-    harness_send(tool, REQUEST_QUERY_CONSUMER_OFFSET, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
-                 place->topic, "queueId", "0", NULL);
-    struct command answer = response(tool);
-    return expect_field(&answer, "offset");
+    return query(tool);
 }
 
 /* Lets time pass. Returns the opaque of the broker's request for the running info, or NONE. */
@@ -167,6 +174,13 @@ static void report(struct harness_pipe *pipe, int32_t opaque, int first, int cou
     buf_close(&body);
 }
 
+static void hang_up(void)
+{
+    while (pipe_count > 0) {
+        harness_disconnect(pipes[--pipe_count]);
+    }
+}
+
 static int set_up(void **state)
 {
     place = *state;
@@ -188,9 +202,7 @@ static int tear_down(void **state)
     assert_int_equal(machine_hash(harness_leader(harness)->machine),
                      machine_hash(harness->replicas[2].machine));
     harness_disconnect(tool);
-    while (pipe_count > 0) {
-        harness_disconnect(pipes[--pipe_count]);
-    }
+    hang_up();
     harness_free(harness);
     return 0;
 }
@@ -486,6 +498,122 @@ STORY(a_tool_and_a_later_program_set_any_offset)
     assert_int_equal(stored(), 100);
 }
 
+/* With vipChannelEnabled, commits have a connection of their own, which sends no heartbeat. */
+STORY(a_stopped_job_commits_over_another_connection_than_it_pulls_on)
+{
+    fetch(consumer(NULL), 0, 100, NONE);
+    commit(tool, 100);
+    reset(20);
+    struct harness_pipe *commits = consumer(NULL);
+    fetch(consumer(PULL), query(commits), 100, NONE);
+    tell(commits, 100);
+    assert_int_equal(stored(), 100);
+}
+
+STORY(a_running_job_pulls_at_one_node_and_commits_at_another)
+{
+    struct harness_pipe *pulls = consumer(PULL);
+    struct harness_pipe *commits = pipes[pipe_count++] =
+        harness_connect(&harness->replicas[1 - place->replica], 6000);
+    fetch(pulls, 0, 100, NONE);
+    tell(commits, 100);
+    reset(20);
+    fetch(pulls, 20, 80, NONE);
+    tell(commits, 100);
+    assert_int_equal(stored(), 20);
+    fetch(pulls, 80, 100, NONE);
+    harness_commit(harness);
+    tell(commits, 100);
+    assert_int_equal(stored(), 100);
+}
+
+STORY(a_pull_consumer_seeks_behind_a_reset_and_commits_over_another_connection)
+{
+    struct harness_pipe *pulls = consumer(PULL);
+    struct harness_pipe *commits = consumer(NULL);
+    tell(commits, 10);
+    reset(300);
+    fetch(pulls, 300, 320, NONE);
+    fetch(pulls, 40, 60, NONE);
+    tell(commits, 45);
+    assert_int_equal(stored(), 45);
+}
+
+STORY(a_lite_pull_consumer_commits_its_replay_over_another_connection)
+{
+    struct harness_pipe *commits = consumer(NULL);
+    struct harness_pipe *pipe = replaying(LITE);
+    tell(commits, MESSAGES);
+    assert_int_equal(query(tool), 20);
+    report(pipe, question(pipe), 0, 0);
+    assert_int_equal(pull(pipe, MESSAGES, LITE), MESSAGES);
+    tell(commits, MESSAGES);
+    assert_int_equal(stored(), MESSAGES);
+}
+
+STORY(a_reset_without_running_consumers_has_no_guard)
+{
+    (void)hung_at(200);
+    hang_up();
+    harness_advance(harness, HEARTBEAT_MS);
+    reset(300);
+    struct harness_pipe *pipe = consumer(PUSH);
+    fetch(pipe, 300, 320, NONE);
+    tell(pipe, 5);
+    assert_int_equal(stored(), 5);
+}
+
+STORY(a_guard_lasts_while_a_consumer_hangs_and_ends_when_it_has_gone)
+{
+    harness_advance(harness, HEARTBEAT_MS);
+    struct harness_pipe *hung = hung_at(1);
+    reset(300);
+    harness_advance(harness, QUIET_MS);
+    fetch(hung, 300, 340, 1);
+    for (int ms = 0; ms < 2 * QUIET_MS; ms += PERIOD_MS) {
+        tell(hung, 1);
+        assert_int_equal(stored(), 300);
+    }
+    hang_up();
+    harness_advance(harness, QUIET_MS);
+    struct harness_pipe *later = consumer(PUSH);
+    tell(later, 5); // A follower learns of the guard's end from this commit's way to the leader.
+    tell(later, 5);
+    assert_int_equal(stored(), 5);
+}
+
+STORY(a_commit_that_has_waited_out_a_freeze_only_raises)
+{
+    struct harness_pipe *pipe = consumer(PUSH);
+    reset(0);
+    tell(pipe, 0);
+    tell(pipe, 300);
+    assert_int_equal(stored(), 300);
+    harness->now_ms += FROZEN_MS;
+    tell(pipe, 59);
+    tell(consumer(NULL), 59);
+    send_commit(pipe, 0, 59);
+    assert_int_not_equal(response(pipe).code, 0);
+    assert_int_equal(query(tool), 300);
+    commit(pipe, 320);
+    assert_int_equal(stored(), 320);
+    tell(pipe, 59);
+    assert_int_equal(stored(), 59);
+}
+
+STORY(a_commit_that_has_waited_out_a_freeze_skips_none_of_a_newer_replay)
+{
+    struct harness_pipe *pipe = hung_at(250);
+    commit(tool, 300);
+    harness_advance(harness, PERIOD_MS);
+    harness->now_ms += FROZEN_MS;
+    reset(20);
+    fetch(tool, 20, 40, NONE);
+    tell(pipe, 260);
+    (void)pull(pipe, 280, 270);
+    assert_int_equal(stored(), 20);
+}
+
 STORY(a_repeated_commit_sets_the_offset_after_another_member_has_gone_on)
 {
     struct harness_pipe *idle = consumer(PULL);
@@ -578,6 +706,14 @@ int main(void)
         EVERYWHERE(a_push_consumer_that_has_followed_rewinds),
         EVERYWHERE(a_replay_goes_on_over_another_connection),
         EVERYWHERE(a_tool_and_a_later_program_set_any_offset),
+        EVERYWHERE(a_stopped_job_commits_over_another_connection_than_it_pulls_on),
+        EVERYWHERE(a_running_job_pulls_at_one_node_and_commits_at_another),
+        EVERYWHERE(a_pull_consumer_seeks_behind_a_reset_and_commits_over_another_connection),
+        EVERYWHERE(a_lite_pull_consumer_commits_its_replay_over_another_connection),
+        EVERYWHERE(a_reset_without_running_consumers_has_no_guard),
+        EVERYWHERE(a_guard_lasts_while_a_consumer_hangs_and_ends_when_it_has_gone),
+        EVERYWHERE(a_commit_that_has_waited_out_a_freeze_only_raises),
+        EVERYWHERE(a_commit_that_has_waited_out_a_freeze_skips_none_of_a_newer_replay),
         EVERYWHERE(a_repeated_commit_sets_the_offset_after_another_member_has_gone_on),
         EVERYWHERE(the_last_of_several_commits_under_way_counts),
         IN_A_QUEUE(a_commit_that_changes_nothing_is_not_logged),

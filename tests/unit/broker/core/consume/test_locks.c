@@ -146,7 +146,7 @@ static void a_new_leader_extends_what_there_is(void **state)
     const struct replica_state led = leader->broker.state;
     const struct replica_state none = {.role = REPLICA_FOLLOWER, .term = led.term};
     broker_on_state(&leader->broker, &none);
-    harness->now_ms += 61000; // Nobody leads for longer than a lease.
+    harness_advance(harness, 61000); // Nobody leads for longer than a lease.
     broker_on_state(&leader->broker, &led);
     harness_commit(harness);
     ask(pipe, LOCK, 2, "two", orders, 1);

@@ -201,7 +201,8 @@ static void a_rewind_stays_if_the_period_ends_before_it_commits(void **state)
 {
     (void)state;
     struct harness_pipe *pipe = harness_connect(home, 5002);
-    harness->now_ms += PERIOD_MS;
+    harness_advance(harness, PERIOD_MS - 1000);
+    harness->now_ms += 1000; // Without a tick, and too short for a freeze.
     commit(pipe, 0, "1");
     harness_turn(harness);
     harness_exchange(harness);

@@ -1,0 +1,47 @@
+/* Whether a queue's last reset still needs protection from the consumers that were running then
+ * (decision 0031).
+ *
+ * The guard ends if the consumer group had no consumer at the reset, once a consumer that chooses
+ * its own position reads beyond the reset, or when nothing has tried to undo the reset for
+ * RESET_GUARD_QUIET_MS. From feature level 8 on, the log tells the other replicas. What a replica
+ * knows by itself is bounded, and a guard that it forgets ends again.
+ *
+ * `at` names a consumer group and a queue or LMQ; its offset is not read. Loop thread only. */
+#ifndef BROKER_CORE_REPLICATION_RESET_GUARD_H
+#define BROKER_CORE_REPLICATION_RESET_GUARD_H
+
+#include "common/base/map.h"
+
+struct broker;
+struct offset_commit;
+struct offset_state;
+struct operation_commit;
+
+/* A consumer repeats its offset every 5 s. Apache's broker too takes one for gone after this. */
+enum { RESET_GUARD_QUIET_MS = 120 * 1000 };
+
+/* A zeroed struct is valid. */
+struct reset_guards {
+    struct map by_queue;
+    uint64_t link_lost_ms; /* Monotonic: when the consumers behind a follower last vanished. */
+};
+
+void reset_guards_close(struct reset_guards *guards);
+
+/* Call while the entry with an operator's reset of this queue is being applied. */
+void reset_guard_begin(struct broker *broker, const struct offset_commit *at);
+
+/* May propose the guard's end, so no operation may be half added. */
+bool reset_is_guarded(struct broker *broker, const struct offset_commit *at,
+                      const struct offset_state *state);
+
+/* A consumer has not followed the reset yet, so the quiet time begins again. */
+void reset_guard_prolong(struct broker *broker, const struct offset_commit *at);
+
+/* Ends the guard of the reset with this index, unless another reset has replaced it. */
+void reset_guard_end(struct broker *broker, const struct offset_commit *at, uint64_t index);
+
+/* The leader calls this for each commit that a follower has judged. */
+void reset_guard_on_forwarded(struct broker *broker, const struct operation_commit *told);
+
+#endif
