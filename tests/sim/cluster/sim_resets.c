@@ -18,12 +18,13 @@ struct consumer {
     struct raftmq_client *client;
     int64_t next;     /* To pull. */
     int64_t finished; /* What it commits. */
+    bool is_job;      /* A pull consumer, whose pulls carry no commit. */
 };
 
 static struct {
     const struct sim_plan *plan;
     char group[TEXT_SIZE]; /* Each round has its own. */
-    bool ended;
+    enum { FAULTS_GO_ON, FAULTS_END, FAULTS_ENDED, STORY_ENDED } phase;
     uint64_t reset_index; /* At or after the last reset's entry; 0 while no reset is in force. */
     int64_t least;        /* Its target, */
     int64_t most;         /* and how far a consumer that began there has come. */
@@ -54,8 +55,8 @@ static bool call(struct consumer *consumer, unsigned id, int32_t code)
         // Not CONSUME_PASSIVELY: the broker would expect this Java client to drop its messages.
         (void)snprintf(body, sizeof body,
                        "{\"clientID\":\"c\",\"consumerDataSet\":[{\"groupName\":\"%s\","
-                       "\"messageModel\":\"CLUSTERING\",\"consumeType\":\"CONSUME_POP\"}]}",
-                       story.group);
+                       "\"messageModel\":\"CLUSTERING\",\"consumeType\":\"%s\"}]}",
+                       story.group, consumer->is_job ? "CONSUME_ACTIVELY" : "CONSUME_POP");
     }
     const struct raftmq_property fields[] = {{"topic", STORY_TOPIC},
                                              {"consumerGroup", story.group},
@@ -67,7 +68,7 @@ static bool call(struct consumer *consumer, unsigned id, int32_t code)
                                              {"timestamp", "0"},
                                              {"subscription", "*"},
                                              {"maxMsgNums", "4"},
-                                             {"sysFlag", "5"}};
+                                             {"sysFlag", consumer->is_job ? "4" : "5"}};
     struct raftmq_response *response = story_call(
         consumer->client, id, 0, code, fields, sizeof fields / sizeof fields[0], slice_text(body));
     story_follow_offset(response, &consumer->next);
@@ -110,7 +111,7 @@ static bool reset(struct raftmq_client *client)
 /* `second` is the client of a successor, which begins at the reset's target; or NULL. */
 static void consume(struct consumer *hung, struct raftmq_client *second)
 {
-    struct consumer successor = {second, story.least, story.least};
+    struct consumer successor = {second, .next = story.least, .finished = story.least};
     for (uint64_t left = sim_between(SIM_LOAD, 1, STEPS); left > 0; left--) {
         if (sim_one_in(SIM_LOAD, 2)) {
             (void)call(hung, any_id(), REQUEST_PULL_MESSAGE);
@@ -145,6 +146,53 @@ static void play_round(unsigned round, struct raftmq_client *tool)
     raftmq_client_close(hung.client);
 }
 
+static int64_t stored_offset(const struct broker *broker)
+{
+    int64_t offset = -1;
+    machine_offset_find(broker->machine, slice_text(story.group), slice_text(STORY_TOPIC), 0,
+                        &offset);
+    return offset;
+}
+
+static int64_t offset_at_leader(void)
+{
+    while (sim_group_leader(0) < 0) {
+        sim_sleep(STEP_US);
+    }
+    return stored_offset(sim_node_broker((size_t)sim_group_leader(0), 0));
+}
+
+/* A correct consumer starts at its group's offset, reads to the end, and stops. A job commits over
+ * another connection than it pulls on, and perhaps at another node. */
+static void run_to_the_end(bool is_job)
+{
+    unsigned id = any_id();
+    struct consumer consumer = {story_client_new(), .next = offset_at_leader(), .is_job = is_job};
+    consumer.finished = consumer.next;
+    (void)call(&consumer, id, REQUEST_HEART_BEAT);
+    for (bool more = true; more || consumer.next < MESSAGES; consumer.finished = consumer.next) {
+        more = call(&consumer, id, REQUEST_PULL_MESSAGE);
+        sim_sleep(STEP_US);
+    }
+    struct consumer committer = consumer;
+    committer.client = is_job ? story_client_new() : NULL;
+    while (!commit(is_job ? &committer : &consumer)) {
+        sim_sleep(STEP_US);
+    }
+    raftmq_client_close(committer.client);
+    raftmq_client_close(consumer.client);
+}
+
+static void check_progress(unsigned round)
+{
+    (void)snprintf(story.group, sizeof story.group, "G%u", round);
+    run_to_the_end(sim_one_in(SIM_LOAD, 2));
+    if (offset_at_leader() < MESSAGES) {
+        sim_violation("progress", "%s has finished %d messages, and its offset stays at %" PRId64,
+                      story.group, MESSAGES, offset_at_leader());
+    }
+}
+
 static void client_main(void *unused)
 {
     (void)unused;
@@ -156,7 +204,15 @@ static void client_main(void *unused)
         play_round(round, tool);
     }
     raftmq_client_close(tool);
-    story.ended = true;
+    story.reset_index = 0;
+    for (story.phase = FAULTS_END; story.phase != FAULTS_ENDED;) {
+        sim_sleep(STEP_US);
+    }
+    sim_sleep(UINT64_C(5) * SIM_SECOND); // The last node returns.
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        check_progress(round);
+    }
+    story.phase = STORY_ENDED;
     sim_process_die(SIM_EXIT);
 }
 
@@ -172,9 +228,7 @@ static void check_replica(const struct broker *broker)
         machine_applied_index(broker->machine) < story.reset_index) {
         return;
     }
-    int64_t offset = -1;
-    machine_offset_find(broker->machine, slice_text(story.group), slice_text(STORY_TOPIC), 0,
-                        &offset);
+    int64_t offset = stored_offset(broker);
     if (offset < story.least || offset > story.most) {
         sim_violation("lasting resets",
                       "%s is at %" PRId64 " after a reset to %" PRId64
@@ -193,6 +247,11 @@ static void watch_until(uint64_t until_us)
     }
 }
 
+static bool has_ended(void)
+{
+    return story.phase == STORY_ENDED;
+}
+
 uint64_t sim_resets_run(const struct sim_plan *plan)
 {
     memset(&story, 0, sizeof story);
@@ -201,7 +260,7 @@ uint64_t sim_resets_run(const struct sim_plan *plan)
     story_pass(UINT64_C(5) * SIM_SECOND);
     sim_process_start(sim_host_new("consumers", STORY_CLIENT_ADDRESS), client_main, NULL,
                       on_client_death, NULL);
-    while (!story.ended) {
+    while (story.phase == FAULTS_GO_ON) {
         if (sim_now_us() > UINT64_C(900) * SIM_SECOND) {
             sim_violation("lasting resets", "the consumers of %s never finish", story.group);
         }
@@ -215,5 +274,7 @@ uint64_t sim_resets_run(const struct sim_plan *plan)
             story_impose(node, fault, false, 0);
         }
     }
+    story.phase = FAULTS_ENDED;
+    story_await(has_ended, "the consumers after the faults");
     return story.stale_commits;
 }

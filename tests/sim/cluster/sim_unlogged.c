@@ -5,6 +5,7 @@
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
 #include "tests/sim/cluster/sim_story.h"
+#include "tests/sim/cluster/sim_thaws.h"
 #include "tests/sim/os/sim_thread.h"
 
 #include <inttypes.h>
@@ -256,5 +257,6 @@ struct sim_unlogged_counts sim_unlogged_run(const struct sim_plan *plan)
     }
     story.ending = true;
     story_await(clients_gone, "the clients");
+    sim_thaws_run();
     return story.counts;
 }
