@@ -12,10 +12,30 @@ import tarfile
 
 from tests.testkit.archive import backups
 from tests.testkit.archive.archives import DirectoryArchive
-from tests.testkit.archive.recorded import A, described
+from tests.testkit.archive.recorded import A, described, unfinished
 from tests.testkit.cluster import Cluster, wait_for
-from tests.testkit.clusters.web import send
+from tests.testkit.clusters.web import commit_offset, send
 from tests.testkit.sizes import SEGMENT
+
+
+def leave_unfinished(cluster: Cluster) -> None:
+    """Leaves one message for the next trim to spare, and another for retention to delete."""
+    cluster.cli("config", "set", "fileReservedTimeMs=2s", "unfinishedReservedTimeMs=3650d")
+    cluster.cli("topic", "create", "Pay", "-q1")
+    cluster.cli("topic", "create", "Brief", "-q1", "--retention", "1s")
+    cluster.cli("group", "create", "billing")
+    with cluster.connect(A) as connection:
+        for topic in "Pay", "Brief":
+            commit_offset(connection, "billing", topic, 0)
+            send(connection, topic, b"unread")
+    wait_for("the loss", lambda: "Brief" in cluster.cli("loss", "list"))
+
+
+def reset_offset(cluster: Cluster) -> None:
+    cluster.cli("group", "create", "auditor")
+    with cluster.connect(A) as connection:
+        commit_offset(connection, "auditor", "Audit", 7)
+    cluster.cli("offset", "reset", "-g", "auditor", "-T", "Audit", "--offset", "2", "-b", A, "-q0")
 
 
 def write_history(cluster: Cluster) -> list[int]:
@@ -51,16 +71,19 @@ def main(golden: str) -> None:
 
         cluster.wait_ready()
         backups.wait_archived(cluster)
+        leave_unfinished(cluster)
         positions = write_history(cluster)
+        reset_offset(cluster)
         wait_for("the first segment to leave the archive", swept, 120)
         messages = described(backups.read(cluster, "Audit"))
+        work = unfinished(cluster)
         stated_ms = backups.now_ms()
         backups.wait_archived(cluster, through=stated_ms)
         cluster.stop(1)
         verified = backups.tool_json(cluster, "backup", "verify", "-c", backups.config(cluster))
         (archive.directory / "expected.json").write_text(json.dumps(
             {"verified": verified, "positions": positions, "messages": messages,
-             "stated_ms": stated_ms, "decrypted": decrypt_filler(archive)}))
+             "unfinished": work, "stated_ms": stated_ms, "decrypted": decrypt_filler(archive)}))
         with tarfile.open(golden, "w:xz") as tar:
             for name in archive.key_file.name, archive.root.name, "expected.json":
                 tar.add(archive.directory / name, name)

@@ -22,19 +22,33 @@ TESTS = ("machine_*", "core_txn_*", "core_history_*", "core_metadata_*", "core_q
          "core_produce_recall", "core_produce_idempotent", "core_produce_send_repeat",
          "core_replication_repeats", "core_access_user_merge", "grpc_send",
          "core_consume_progress", "core_consume_lock_leases", "core_consume_own_positions",
-         "core_produce_recall_copies")
+         "core_produce_recall_copies", "core_consume_commit_stories", "core_consume_reset_offset",
+         "core_consume_lower_commit")
 LEFT_OUT = ("_model", "_replay", "_released_logs", "_invariants", "_load_errors")
 SMALL = 40_000  # Bytes of a transcript that is kept even if it shows no new kind of record.
-FAMILIES_WITH_KINDS = b"EFGIJOPQSZ"
+# By key family: how many bytes of a key, if more than one, tell the kind of its row.
+KIND_SIZES = {**dict.fromkeys(b"EFGIJOPQSZ", 2), ord("^"): 3}
+# See "Offset resets" in docs/internals/storage.md.
+RESET = struct.Struct("<QQqqq")
+OFFSETS_END = struct.pack("<q", -2)
+LMQ_ROW_SIZES_WITH_RESET = 76, 77
 
 
 def record(kind: bytes, body: bytes) -> bytes:
     return struct.pack("<cI", kind, len(body)) + body
 
 
+def kind_of_reset(family: bytes, value: bytes) -> Iterator[bytes]:
+    """If a row of offsets ends with a reset: was it followed, forward, and a correction?"""
+    if ((family == b"o" and OFFSETS_END in value[:-RESET.size])
+            or (family == b"N" and len(value) in LMQ_ROW_SIZES_WITH_RESET)):
+        _, followed, before, after, farthest = RESET.unpack(value[-RESET.size:])
+        yield b"V" + family + bytes([followed != 0, after > before, farthest != before])
+
+
 def kinds_in(transcript: bytes) -> Iterator[bytes]:
     """The kinds of results and rows; see transcript.h."""
-    at = 0
+    at, family = 0, b""
     while at < len(transcript):
         kind, size = struct.unpack_from("<cI", transcript, at)
         body = transcript[at + 5:at + 5 + size]
@@ -42,7 +56,10 @@ def kinds_in(transcript: bytes) -> Iterator[bytes]:
         if kind == b"O":
             yield kind + body
         elif kind == b"K":
-            yield kind + body[:2 if body[0] in FAMILIES_WITH_KINDS else 1]
+            family = body[:1]
+            yield kind + body[:KIND_SIZES.get(body[0], 1)]
+        elif kind == b"V":
+            yield from kind_of_reset(family, body)
 
 
 def capture(source: Path, build: Path, test: str) -> Path:

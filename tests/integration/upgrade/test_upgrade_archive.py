@@ -7,7 +7,7 @@ import unittest
 from tests.integration.remoting import messages
 from tests.testkit.archive import backups
 from tests.testkit.archive.archives import DirectoryArchive
-from tests.testkit.archive.recorded import A, described
+from tests.testkit.archive.recorded import A, described, unfinished
 from tests.testkit.clients.operations import call
 from tests.testkit.cluster import Cluster
 from tests.testkit.codes import Request
@@ -64,6 +64,7 @@ class ReleasedArchive(unittest.TestCase):
         self.assertNotIn(UNSTATED, plan(cluster, expected["stated_ms"]))
         self.assertIn("complete only through", plan(cluster, "1s ago", expect=1))
         self.restore(cluster, expected)
+        return cluster, expected
 
     def test_every_kind_of_object_of_release_0_4(self):
         self.restore_with_statement(4)
@@ -73,3 +74,10 @@ class ReleasedArchive(unittest.TestCase):
 
     def test_every_kind_of_object_of_release_0_6(self):
         self.restore_with_statement(6)
+
+    def test_every_kind_of_object_of_release_0_7(self):
+        cluster, expected = self.restore_with_statement(7)
+        found, recorded = unfinished(cluster), expected["unfinished"]
+        self.assertEqual((found["spared"], found["lag"]), (recorded["spared"], recorded["lag"]))
+        for loss, row in zip(found["losses"], recorded["losses"], strict=True):
+            self.assertEqual({name: loss[name] for name in row}, row)

@@ -1,4 +1,4 @@
-/* Logs of feature levels 1 to 6 mean to this build what they meant to the releases that wrote the
+/* Logs of feature levels 1 to 7 mean to this build what they meant to the releases that wrote the
  * transcripts. A failure here is a broken format: fix the code, never the golden file. */
 #include "broker/machine/operation.h"
 #include "tests/formats/transcript.h"
@@ -31,7 +31,7 @@ static struct release third = {
     .families = "acdefgiklmopqrstuwxyzABDEFGHIKLMNOPQRSTUVWXYZ\xfe",
 };
 
-/* Releases 0.5 and 0.6 added no key family, and only 0.6 an operation. */
+/* Release 0.5 added no operation, and neither 0.5 nor 0.6 a key family. */
 #define OPERATIONS_THROUGH(last)                                                                   \
     {                                                                                              \
         {OPERATION_MESSAGE, OPERATION_ITEM}, {OPERATION_CLOCK, OPERATION_CLOCK},                   \
@@ -58,6 +58,12 @@ static struct release sixth = {
     .file = RAFTMQ_SOURCE_DIR "/tests/golden/released/logs-6.zst",
     .operations = OPERATIONS_THROUGH(OPERATION_PROGRESS),
     .families = FAMILIES_OF_LEVEL_4,
+};
+
+static struct release seventh = {
+    .file = RAFTMQ_SOURCE_DIR "/tests/golden/released/logs-7.zst",
+    .operations = OPERATIONS_THROUGH(OPERATION_LOSS_DISMISS),
+    .families = FAMILIES_OF_LEVEL_4 "^",
 };
 
 static int read_golden(void **state)
@@ -168,6 +174,8 @@ int main(void)
         TEST(fifth, each_operation_and_key_family_has_a_sample),
         TEST(sixth, each_log_gives_the_same_results_hashes_and_rows),
         TEST(sixth, each_operation_and_key_family_has_a_sample),
+        TEST(seventh, each_log_gives_the_same_results_hashes_and_rows),
+        TEST(seventh, each_operation_and_key_family_has_a_sample),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
