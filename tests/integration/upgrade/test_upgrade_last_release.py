@@ -12,7 +12,8 @@ from tests.testkit.clients.operations import call, end, send_half
 from tests.testkit.cluster import FEATURE_LEVEL, METADATA_GROUP, Cluster, wait_for
 from tests.testkit.clusters import released
 from tests.testkit.clusters.record import wait_current
-from tests.testkit.clusters.upgrading import Sender, levels, state_hashes
+from tests.testkit.clusters.upgrading import HungConsumer, Sender, levels, state_hashes
+from tests.testkit.clusters.web import commit_offset
 from tests.testkit.codes import Request
 
 GROUPS = A, B, C = "broker-a", "broker-b", "broker-c"
@@ -21,7 +22,7 @@ BODIES = [stage.encode() for stage in STAGES]
 HOUR_MS = 3600 * 1000
 JAVA_KEY = "AC110002000118B4AAC28B6A0E1F0000"  # Such a key alone does not identify a message.
 TOPICS = {"T": (), "Keyed": (), "Slow": (), "Lost": (), "Timers": (), "Doors": (), "Again": (),
-          "Once": ("-A", "+unique.key.window=3600")}
+          "Once": ("-A", "+unique.key.window=3600"), "Poison": (), "Brief": ("--retention", "1s")}
 
 
 class FromLastRelease(unittest.TestCase):
@@ -51,6 +52,12 @@ class FromLastRelease(unittest.TestCase):
         cluster.cli("config", "set", "tracingProperties=acme-span")
         if self.level >= 5:
             cluster.cli_when_well("leader", "transfer", C, "-m", "3")
+        if self.level >= 7:
+            self.hung = []
+            for group in "absent", "excused":
+                cluster.cli("group", "create", group)
+                with cluster.connect(A) as connection:
+                    commit_offset(connection, group, "Brief", 0)
         wait_current(cluster)
         cluster.wait_applied()
 
@@ -71,6 +78,34 @@ class FromLastRelease(unittest.TestCase):
 
     def transactions(self, state):
         return json.loads(self.cluster.cli("txn", "list", "--state", state, "-ojson"))
+
+    def skip_a_message(self, stage):
+        """No hung consumer undoes its skip, whichever release has logged it."""
+        self.send(A, "Poison", stage.encode())
+        hung = HungConsumer(self.cluster, f"hung-{stage}", "Poison")
+        hung.start()
+        self.addCleanup(hung.stop)
+        self.hung.append(hung)
+        hung.wait_commit()
+        self.cluster.cli("offset", "skip", "-g", hung.group, f"Poison/{A}/0@0")
+        with self.cluster.connect(A) as connection:
+            for each in self.hung:
+                each.wait_commit()
+                stored = call(connection, Request.QUERY_CONSUMER_OFFSET, consumerGroup=each.group,
+                              topic="Poison", queueId=0)
+                self.assertEqual(stored.fields["offset"], "1", each.group)
+
+    def losses(self):
+        return {row["group"]: row["count"]
+                for row in json.loads(self.cluster.cli("loss", "list", "-T", "Brief", "-ojson"))}
+
+    def lose_a_message(self, stage):
+        """One record grows through all stages, and the other is dismissed in each."""
+        lost = STAGES.index(stage) + 1
+        self.send(A, "Brief", stage.encode())
+        wait_for("the loss", lambda: self.losses() == {"absent": lost, "excused": 1})
+        self.cluster.cli("loss", "dismiss", "-g", "excused")
+        self.assertEqual(self.losses(), {"absent": lost})
 
     def use_features(self, stage):
         """Returns a provisional rollback and the last copy of a timer."""
@@ -98,6 +133,9 @@ class FromLastRelease(unittest.TestCase):
         wait_for("the contradiction", lambda: len(self.transactions("contradicted")) ==
                  STAGES.index(stage) + 1)
         wait_for("the delayed message", lambda: body in backups.bodies(cluster, "Doors"))
+        if self.level >= 7:
+            self.skip_a_message(stage)
+            self.lose_a_message(stage)
         return slow, timer
 
     def waiting_timers(self):
@@ -184,6 +222,10 @@ class FromLastRelease(unittest.TestCase):
         wait_current(cluster)
         backups.wait_archived(cluster, through=backups.now_ms())
         backups.tool(cluster, "backup", "verify", "-c", backups.config(cluster))
+
+
+class FromSixthRelease(FromLastRelease):
+    level = 6
 
 
 class FromFifthRelease(FromLastRelease):

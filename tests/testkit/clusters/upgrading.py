@@ -3,8 +3,10 @@
 import json
 import threading
 
-from tests.integration.remoting import RemotingError, send_fields
+from tests.integration.remoting import RemotingError, pull, send_fields
+from tests.testkit.clients.operations import heartbeat
 from tests.testkit.cluster import wait_for
+from tests.testkit.clusters.web import commit_offset
 from tests.testkit.codes import Request
 
 
@@ -47,3 +49,38 @@ class Sender(threading.Thread):
                 self.acknowledged.append(b"%d" % number)
             except (OSError, RemotingError):
                 continue
+
+
+class HungConsumer(threading.Thread):
+    """A push consumer that hangs at the first message of a topic in broker-a, and so keeps
+    committing offset 0. It changes to the next node when its connection fails."""
+
+    def __init__(self, cluster, group, topic):
+        super().__init__(daemon=True)
+        self.cluster, self.group, self.topic = cluster, group, topic
+        self.commits = 0
+        self.stopping = threading.Event()
+
+    def run(self):
+        node, fetched = 1, False
+        while not self.stopping.wait(0.1):
+            node = node % 3 + 1
+            try:
+                with self.cluster.connect("broker-a", node) as connection:
+                    while not self.stopping.wait(0.1):
+                        heartbeat(connection, self.group, self.topic)
+                        fetched = fetched or pull(connection, self.topic, 0, 0,
+                                                  group=self.group).code == 0
+                        commit_offset(connection, self.group, self.topic, 0)
+                        self.commits += 1
+            except (OSError, RemotingError):
+                continue
+
+    def wait_commit(self):
+        """For one that begins after this call."""
+        target = self.commits + 2
+        wait_for(f"a commit of {self.group}", lambda: self.commits >= target)
+
+    def stop(self):
+        self.stopping.set()
+        self.join()
