@@ -124,6 +124,15 @@ class Tour(abc.ABC):
 
             self.watch(line, look)
 
+    def read_for_each_release(self, *lines: str) -> None:
+        """Takes the facts of their text with each value of RAFTMQ_OUTPUT_VERSION."""
+        for version in (f"0.{level}" for level in range(1, self.level + 1)):
+            for line in lines:
+                def look(_: str, line: str = line, version: str = version) -> set[str]:
+                    return _facts_of(self.run(line, version))
+
+                self.watch(f"RAFTMQ_OUTPUT_VERSION={version} {line}", look)
+
     def change(self, form: str, *lines: str) -> None:
         """Takes the facts of commands that succeed once, in one of FORMS. Values are left out: a
         role or a health just after a change is a matter of chance."""

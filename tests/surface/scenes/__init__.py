@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from tests.surface.scenes import applications, copies, declared, everyday, nodes, routes
+from tests.surface.scenes import applications, consumers, copies, declared, everyday, nodes, routes
 from tests.surface.tour import Tour
 
 SCENES: dict[str, Callable[[Tour], None]] = {
@@ -10,6 +10,9 @@ SCENES: dict[str, Callable[[Tour], None]] = {
     "everyday": everyday.work,
     "applications": applications.mistakes,
     "bound": applications.bound,
+    "states": consumers.states,
+    "skips": consumers.skips,
+    "losses": consumers.losses,
     "unreachable": nodes.unreachable,
     "partial": nodes.partial,
     "shrink": nodes.shrink,

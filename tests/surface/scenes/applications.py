@@ -1,7 +1,7 @@
 """A healthy node whose applications are not."""
 
 from tests.integration.remoting import encode, send_fields
-from tests.surface.scenes.everyday import wait_healthy
+from tests.surface.scenes.everyday import HOUR_MS, wait_healthy
 from tests.surface.tour import Tour
 from tests.testkit.clients.applications import (
     BROADCASTING,
@@ -80,8 +80,32 @@ def expire(tour: Tour) -> None:
         tour.read("txn list --state expired", "txn show {txn}", "doctor")
 
 
+def say_unknown(producer: Application) -> None:
+    connection = producer.at(A)
+    while connection.unasked:
+        check = connection.unasked.pop().fields
+        connection.oneway(Request.END_TRANSACTION, {
+            **check, "producerGroup": "unsure", "commitOrRollback": "0",
+            "fromTransactionCheck": "true"})
+
+
+def hesitate(tour: Tour) -> None:
+    """The checker has responded to the first check, and the next is an hour away."""
+    with tour.cluster(transactionTimeOut=500, transactionCheckInterval=HOUR_MS) as cluster:
+        wait_healthy(tour, cluster)
+        cluster.create_topic("orders", 1)
+        with Stage(cluster) as stage:
+            Producer(stage, "unsure", "unsure", say_unknown).transact("orders")
+            tour.until("txn list", "its checker last said unknown")
+            tour.names["txn"] = tour.result("txn list")[0]["id"]
+            tour.enter("checked")
+            tour.read("txn list", "txn show {txn}")
+
+
 def mistakes(tour: Tour) -> None:
     expire(tour)
+    if tour.level >= 7:
+        hesitate(tour)
     if tour.level < 5:  # It has no findings about applications.
         return
     with tour.cluster(findingDelayMs=3000, transactionTimeOut=500, transactionCheckInterval=500,

@@ -125,6 +125,8 @@ def work(tour: Tour) -> None:
             Application(stage, lambda it: it.send("steady"))  # An idle topic shows no growth.
             if tour.level >= 4:
                 tour.until("topic rates orders -o json", "stepMs", "billing")
+            if tour.level >= 7:  # Sends count as growth only once they have lasted.
+                tour.until("topic usage -o json", "growthBytesPerDay")
             tour.enter("healthy")
             tour.read(*READS)
             tour.get(cluster, "/", "/healthz", "/readyz", "/readyz/broker-a", "/metrics",

@@ -54,6 +54,8 @@ def partial(tour: Tour) -> None:
         cluster.create_topic("orders", 1)
         cluster.kill(3)
         wait_for("the end of its route", lambda: not cluster.routed_leader("broker-b"))
+        if tour.level >= 7:
+            tour.until("cluster status -o json", "record-voter-lost")
         tour.enter("group-down")
         tour.read("cluster status", "leader show", "topic list", "topic describe orders")
 
@@ -114,3 +116,5 @@ def scaling(tour: Tour) -> None:
                         "broker-group retire {group} --no-wait --grace 10m")
             tour.names["id"] = max(row["id"] for row in tour.result("operation list"))
             tour.change(form, "operation cancel {id}")
+        if tour.level >= 7:  # A host can stand for its node.
+            tour.read("leader transfer broker-a --member 127.0.0.1")
