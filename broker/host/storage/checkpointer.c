@@ -5,6 +5,9 @@
 enum {
     FLUSH_SIZE = 64 * 1024 * 1024,
     FLUSH_INTERVAL_MS = 60000,
+    /* A replica that restarts without a leader knows only the topics in its store, and
+       nameservers may have to rely on it. */
+    TOPICS_FLUSH_INTERVAL_MS = 1000,
     RETRY_MS = 1000,
     /* Freeing deleted history takes a few steps, each with a flush and a compaction. The pause
        between such rounds bounds their cost while history expires all the time. */
@@ -21,6 +24,7 @@ void checkpointer_start(struct checkpointer *checkpointer)
     checkpointer->written_index = machine_applied_index(checkpointer->machine);
     checkpointer->last_ms = clock_monotonic_ms(checkpointer->clock);
     checkpointer->flushed_ms = checkpointer->last_ms;
+    checkpointer->flushed_topics = machine_topics_version(checkpointer->machine).counter;
     checkpointer->flushed_log_first = machine_cut_done(checkpointer->machine).log_first;
 }
 
@@ -38,6 +42,9 @@ static void begin(struct checkpointer *checkpointer, bool flush)
     checkpointer->batch = machine_checkpoint_begin(checkpointer->machine);
     checkpointer->filled = false;
     checkpointer->flushing = flush;
+    if (flush) {
+        checkpointer->flushed_topics = machine_topics_version(checkpointer->machine).counter;
+    }
     write_batch(checkpointer);
 }
 
@@ -61,6 +68,12 @@ void checkpointer_tick(struct checkpointer *checkpointer)
     }
     checkpointer->reclaiming = reclaim_is_due(checkpointer, now);
     if (checkpointer->reclaiming) {
+        checkpointer->last_ms = now;
+        begin(checkpointer, true);
+        return;
+    }
+    if (machine_topics_version(checkpointer->machine).counter != checkpointer->flushed_topics &&
+        now - checkpointer->flushed_ms >= TOPICS_FLUSH_INTERVAL_MS) {
         checkpointer->last_ms = now;
         begin(checkpointer, true);
         return;

@@ -36,6 +36,7 @@ struct checkpointer {
     uint64_t batch_log_first;
     size_t batch_changes; /* machine_dirty_size() when it began. */
     uint64_t flushed_log_first;
+    uint64_t flushed_topics; /* The version of the topics when the last flush began. */
     uint64_t written_index;
     uint64_t last_ms;
     uint64_t flushed_ms;
