@@ -90,6 +90,8 @@ struct broker_ports {
     enum status (*diagnose)(void *context, const struct reply_to *to);
     /* As node_connections_report(). May be NULL. */
     enum status (*report_connections)(void *context, struct slice cursor, struct buf *out);
+    /* As registrar_report(). May be NULL. */
+    enum status (*report_topics)(void *context, struct request *request);
     /* Where frames for the leader go: NULL if there is no connection to it (now). */
     struct buf *(*leader_out)(void *context);
     void (*leader_flush)(void *context);

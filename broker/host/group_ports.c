@@ -197,6 +197,12 @@ static void port_register_soon(void *context)
     }
 }
 
+static enum status port_report_topics(void *context, struct request *request)
+{
+    const struct group_host *host = context;
+    return host->registrar == NULL ? STATUS_BUSY : registrar_report(host->registrar, request);
+}
+
 static bool port_is_registering(void *context, uint64_t end)
 {
     const struct group_host *host = context;
@@ -331,6 +337,7 @@ void group_ports_init(struct group_host *host)
         .leader_out = port_leader_out,
         .leader_flush = port_leader_flush,
         .register_soon = port_register_soon,
+        .report_topics = port_report_topics,
         .is_registering = port_is_registering,
         .ask_nameserver = port_ask_nameserver,
         .ask_route = port_ask_route,

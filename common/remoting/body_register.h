@@ -26,6 +26,13 @@ void register_body_encode(const struct topic_table *table, struct buf *out);
 #define FIELD_LINEAGE "raftmqLineage"
 /* In REGISTER_BROKER: how many broker groups the cluster has in its routes. */
 #define FIELD_CLUSTER_GROUPS "raftmqGroups"
+/* In a leader's REGISTER_BROKER: their names, separated by semicolons. */
+#define FIELD_ROSTER "raftmqRoster"
+/* In REGISTER_BROKER: the addresses of the group's replicas, separated by semicolons. Its sender
+ * responds to RAFTMQ_FIND_GROUP, and routes are to keep the group while it is silent. */
+#define FIELD_REPLICAS "raftmqReplicas"
+/* In UNREGISTER_BROKER: the whole broker group leaves the routes, and not just this replica. */
+#define FIELD_LEAVES "raftmqLeaves"
 /* In REGISTER_BROKER: how many replicas the broker group has, if it has a floating address. */
 #define FIELD_FLOATING_REPLICAS "raftmqFloatingReplicas"
 /* In REGISTER_BROKER: a floating address that clients must leave, because it moves by plan. */

@@ -98,6 +98,11 @@ enum { WITHDRAW_GRACE_MAX_S = 86400 };
 /* In the same request: only masters, and followers that pass requests on to one. A nameserver that
  * complies repeats the field in its response. */
 #define FIELD_SERVING "raftmqServing"
+/* In the same request: also the silent broker groups that routes keep. */
+#define FIELD_KEPT "raftmqKept"
+/* In GET_ROUTEINFO_BY_TOPIC: only the broker groups that are registered, even if some are missing.
+ */
+#define FIELD_REGISTERED "raftmqRegistered"
 /* In a follower's registration: it has heard of no leader for longer than an election takes. */
 #define FIELD_CUT_OFF "raftmqCutOff"
 /* REGISTER_BROKER: the last entry that the leader has applied. Its response has FIELD_WENT_BACK if
@@ -118,5 +123,6 @@ enum { WITHDRAW_GRACE_MAX_S = 86400 };
 #define FIELD_DOUBT "raftmqDoubt"
 #define DOUBT_EMPTY "empty"
 #define DOUBT_LEADERLESS "leaderless"
+#define DOUBT_PARTIAL "partial" /* It rejects the request, because the route may lack queues. */
 
 #endif

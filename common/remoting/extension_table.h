@@ -127,6 +127,14 @@
         "`brokerName`",                                                                            \
         "Returns `foreign`, which is true if that broker's HA address is not its client "          \
         "address")                                                                                 \
+    OTHER(FIND_GROUP, 7163, "broker, over its registration",                                       \
+        "those of GROUP_TOPICS, `clusterName`, `raftmqReplicas`",                                  \
+        "A broker asks that group's replicas for a nameserver, and returns the best response. "    \
+        "Status `TIMED_OUT`: none has responded")                                                  \
+    SERVED(GROUP_TOPICS, 7164, HERE, ACL_ALL, NODE, NOTHING, 0, process_group_topics,              \
+        "`brokerName`; `timestamp` and `counter` of the topics that the nameserver has",           \
+        "Returns the replica's registration, with its topics if they are newer. Status `BUSY`: "   \
+        "it is catching up. `NOT_FOUND`: the broker group is not meant to be in routes")           \
     SERVED(TOPOLOGY, 7170, HERE, ACL_GET, CLUSTER, NOTHING, REQ_IN_RECORD, process_topology,       \
         "",                                                                                        \
         "Returns the topology that the node last stored; status `NOT_FOUND` if it has none")       \

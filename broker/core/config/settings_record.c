@@ -190,3 +190,12 @@ void settings_seed_topology(const struct settings *settings, struct topology *to
         }
     }
 }
+
+bool settings_omit_group(const struct settings *settings, const struct topology_group *group)
+{
+    bool omitted = node_set_count(&group->placed) == 0 && settings->listed_count > 0;
+    for (size_t i = 0; omitted && i < settings->listed_count; i++) {
+        omitted = !slice_equals(name_slice(&settings->listed[i].name), name_slice(&group->name));
+    }
+    return omitted;
+}

@@ -17,4 +17,8 @@ struct node_set settings_founders(const struct settings *settings);
  * may be NULL. */
 int32_t settings_metadata_offset(const struct settings *settings, const struct topology *topology);
 
+/* Whether an operator has removed a configured group from the setting `groups`. It stays active in
+ * the topology, but runs nowhere. */
+bool settings_omit_group(const struct settings *settings, const struct topology_group *group);
+
 #endif

@@ -27,6 +27,13 @@ enum status process_conn_report(struct broker *broker, struct request *request)
                : ports->report_connections(ports->context, request->command->body, &request->body);
 }
 
+enum status process_group_topics(struct broker *broker, struct request *request)
+{
+    const struct broker_ports *ports = broker->ports;
+    return ports->report_topics == NULL ? STATUS_NOT_SUPPORTED
+                                        : ports->report_topics(ports->context, request);
+}
+
 enum status process_topology(struct broker *broker, struct request *request)
 {
     if (broker->topology == NULL) {

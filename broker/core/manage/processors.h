@@ -24,6 +24,7 @@ enum status process_check_client_config(struct broker *broker, struct request *r
 enum status process_status(struct broker *broker, struct request *request);
 enum status process_diagnose(struct broker *broker, struct request *request);
 enum status process_conn_report(struct broker *broker, struct request *request);
+enum status process_group_topics(struct broker *broker, struct request *request);
 enum status process_topology(struct broker *broker, struct request *request);
 enum status process_transfer(struct broker *broker, struct request *request);
 enum status process_forward_hello(struct broker *broker, struct request *request);

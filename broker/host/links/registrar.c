@@ -2,15 +2,18 @@
 
 #include "broker/core/access/access.h"
 #include "broker/core/config/settings_nameservers.h"
+#include "broker/core/hooks.h"
 #include "broker/core/metadata/route_changes.h"
 #include "broker/core/metadata/topic_tables.h"
 #include "broker/core/positions/reverts.h"
 #include "broker/core/replication/record_link.h"
+#include "broker/host/links/group_search.h"
+#include "broker/host/links/known_groups.h"
 #include "broker/host/links/name_guard.h"
 #include "broker/host/links/registration_identity.h"
 #include "common/net/rpc.h"
 #include "common/remoting/body_register.h"
-#include "common/remoting/codes.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 
 #include <inttypes.h>
@@ -41,6 +44,8 @@ struct told {
     struct data_version version;
     uint64_t change; /* The number of the first route change that it lacks. */
 };
+
+enum leaver { REPLICA_LEAVES, GROUP_LEAVES };
 
 enum link_kind { LINK_UNUSED, LINK_OWN, LINK_FOREIGN };
 
@@ -95,6 +100,8 @@ struct registrar {
     bool bare;          /* but without topics: it is a mirror, which operators must find. */
     struct rpc *rpc;
     struct name_guard guard;
+    struct group_searches searches;
+    struct buf report; /* The texts of the last response of registrar_report(). */
     size_t ask_turn;
     bool was_leader;     /* What the nameservers were told last. */
     uint64_t contact_ms; /* When this replica last led, or heard a leader. */
@@ -108,7 +115,7 @@ struct registrar {
 static void on_command(struct conn *conn, const struct command *command, struct slice frame);
 static void on_close(struct conn *conn, enum status why);
 static void register_at(struct registrar *registrar, bool everywhere);
-static void unregister_from(struct registrar *registrar, size_t first);
+static void unregister_from(struct registrar *registrar, size_t first, enum leaver leaver);
 static void finish(struct registrar *registrar);
 
 static const struct conn_events events = {.on_command = on_command, .on_close = on_close};
@@ -169,7 +176,8 @@ static void add_own_links(struct registrar *registrar)
     }
 }
 
-/* A nameserver forgets us when the connection closes, so those that remain listed keep theirs. */
+/* A nameserver drops our address when the connection closes, so those that remain listed keep
+ * theirs. */
 static void follow_reload(struct registrar *registrar)
 {
     const struct nameserver_list own = settings_nameservers(registrar->broker->settings);
@@ -208,6 +216,7 @@ struct registrar *registrar_new(uv_loop_t *loop, struct broker *broker, struct t
                                            .on_change = admit_links,
                                            .context = registrar};
     name_guard_init(&registrar->guard);
+    group_searches_init(&registrar->searches, broker);
     if (broker->group->metadata) {
         return registrar;
     }
@@ -231,11 +240,12 @@ void registrar_close(struct registrar *registrar, void (*on_closed)(void *contex
     registrar->on_closed = on_closed;
     registrar->context = context;
     name_guard_close(&registrar->guard);
-    unregister_from(registrar, 0);
+    unregister_from(registrar, 0, REPLICA_LEAVES);
     registrar->open_count++; // So that the last connection does not finish within this loop.
     for (size_t i = 0; i < registrar->link_count; i++) {
         if (registrar->links[i].conn != NULL) {
             registrar->open_count++;
+            group_searches_forget(&registrar->searches, registrar->links[i].conn);
             rpc_on_close(registrar->rpc, registrar->links[i].conn, STATUS_CANCELED);
             conn_close(registrar->links[i].conn, STATUS_OK); // Lets what was queued out.
         }
@@ -252,6 +262,7 @@ static void finish(struct registrar *registrar)
     }
     rpc_close(registrar->rpc);
     source_route_close(&registrar->source);
+    buf_close(&registrar->report);
     free(registrar);
 }
 
@@ -342,7 +353,7 @@ static void follow_source(struct registrar *registrar)
         return;
     }
     if (mirror_standing(broker->machine).phase == MIRROR_FINISHED) {
-        unregister_from(registrar, first);
+        unregister_from(registrar, first, GROUP_LEAVES);
     }
     for (struct link *link = &registrar->links[first];
          link < &registrar->links[registrar->link_count]; link++) {
@@ -397,6 +408,7 @@ void registrar_tick(struct registrar *registrar)
     }
     follow_source(registrar);
     admit_links(registrar);
+    group_searches_tick(&registrar->searches);
     for (size_t i = 0; i < registrar->link_count; i++) {
         if (registrar->links[i].leaving) {
             continue;
@@ -506,6 +518,8 @@ struct registration {
     struct command request;
     struct buf body;
     struct buf texts;
+    struct buf replicas;
+    struct buf roster; /* Empty unless it leads. */
     struct told told;
 };
 
@@ -531,7 +545,9 @@ static void registration_open(struct registrar *registrar, struct topic_tables *
     if (registrar->cut_off && !broker_leads(broker)) {
         command_add(request, FIELD_CUT_OFF, slice_text("true"));
     }
+    known_groups_put_replicas(broker, &out->replicas);
     if (broker_leads(broker)) {
+        known_groups_put_roster(broker, &out->roster);
         command_add_i64(request, FIELD_APPLIED,
                         (int64_t)broker->ports->applied_index(broker->ports->context), &out->texts);
     }
@@ -545,6 +561,56 @@ static void registration_close(struct registration *registration)
 {
     buf_close(&registration->body);
     buf_close(&registration->texts);
+    buf_close(&registration->replicas);
+    buf_close(&registration->roster);
+}
+
+static enum status check_report(const struct registrar *registrar, const struct command *request)
+{
+    const struct broker *broker = registrar->broker;
+    const struct broker_ports *ports = broker->ports;
+    if (!slice_equals(field_text(request, "brokerName"), name_slice(&broker->group->name)) ||
+        !ports->members.belongs(ports->members.context)) {
+        return STATUS_REFUSED;
+    }
+    if (!record_lists_group(broker) || registrar_name_holder(registrar) != NULL ||
+        mirror_phase_is_passive(mirror_standing(broker->machine).phase)) {
+        return STATUS_NOT_FOUND;
+    }
+    // Its topics may be old until it has caught up. Without a leader they get no better.
+    bool current = broker_leads(broker) ? ports->quorum_fresh(ports->context)
+                                        : !catch_up_is_behind(broker) &&
+                                              ports->members.hears_leader(ports->members.context);
+    return current || registrar->cut_off ? STATUS_OK : STATUS_BUSY;
+}
+
+enum status registrar_report(struct registrar *registrar, struct request *request)
+{
+    const struct broker *broker = registrar->broker;
+    enum status status = check_report(registrar, request->command);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    struct topic_tables tables;
+    topic_tables_open_some_routes(broker, NULL, 0, &tables);
+    const struct data_version own = tables.table.version;
+    int64_t known_ms = field_number(request->command, "timestamp");
+    bool differs =
+        own.timestamp_ms != known_ms || own.counter != field_number(request->command, "counter");
+    if (broker_leads(broker) ? differs : own.timestamp_ms > known_ms) {
+        topic_tables_close(&tables);
+        topic_tables_open_routes(broker, &tables);
+        encode_body(registrar, &tables.table, &request->body);
+    }
+    topic_tables_close(&tables);
+    buf_clear(&registrar->report);
+    registration_add_identity(broker, &request->response, broker_id(broker, broker_leads(broker)),
+                              &registrar->report);
+    request_add_i64(request, "timestamp", own.timestamp_ms);
+    if (registrar->cut_off && !broker_leads(broker)) {
+        request_add_text(request, FIELD_CUT_OFF, slice_text("true"));
+    }
+    return STATUS_OK;
 }
 
 /* Leaves the link outdated if nothing could be sent. */
@@ -556,8 +622,14 @@ static void send_registration(struct sent what, struct registration *registratio
     *sent = what;
     sent->change = registration->told.change;
     sent->term = link->registrar->broker->state.term;
-    link->outdated = rpc_call(link->registrar->rpc, link->conn, &registration->request, timeout_ms,
-                              on_registered, sent) != STATUS_PENDING;
+    struct command request = registration->request;
+    // Other nameservers are not meant to get the whole cluster's topics, and a mirror has none.
+    if (link->kind == LINK_OWN && !link->registrar->bare) {
+        command_add(&request, FIELD_REPLICAS, buf_slice(&registration->replicas));
+        command_add(&request, FIELD_ROSTER, buf_slice(&registration->roster));
+    }
+    link->outdated = rpc_call(link->registrar->rpc, link->conn, &request, timeout_ms, on_registered,
+                              sent) != STATUS_PENDING;
     if (link->outdated) {
         free(sent);
     } else {
@@ -639,7 +711,7 @@ static void follow_record(struct registrar *registrar)
     bool read_only = broker->group_state >= GROUP_CLOSING;
     bool bare = mirror_phase_is_passive(mirror_standing(broker->machine).phase);
     if (!listed || (bare && !registrar->bare)) {
-        unregister_from(registrar, 0);
+        unregister_from(registrar, 0, GROUP_LEAVES);
     }
     bool same = registrar->read_only == read_only && registrar->bare == bare;
     broker->route_changes->unlogged += !same;
@@ -661,7 +733,7 @@ static void register_at(struct registrar *registrar, bool everywhere)
     if (!broker->ports->members.belongs(broker->ports->members.context)) {
         // It waits to be added, or was removed. A starting member would take its address for
         // another broker's.
-        unregister_from(registrar, 0);
+        unregister_from(registrar, 0, REPLICA_LEAVES);
         registrar->listed = false;
         return;
     }
@@ -698,7 +770,7 @@ static void register_at(struct registrar *registrar, bool everywhere)
 
 /* Apache's nameserver would remove whichever broker has our name and id, which may be a mirror that
  * has replaced this group. */
-static void unregister_from(struct registrar *registrar, size_t first)
+static void unregister_from(struct registrar *registrar, size_t first, enum leaver leaver)
 {
     const struct machine *machine = registrar->broker->machine;
     struct command request;
@@ -710,6 +782,9 @@ static void unregister_from(struct registrar *registrar, size_t first)
     command_init_request(&request, REQUEST_UNREGISTER_BROKER, 0);
     registration_add_identity(registrar->broker, &request,
                               broker_id(registrar->broker, registrar->was_leader), &texts);
+    if (leaver == GROUP_LEAVES) {
+        command_add(&request, FIELD_LEAVES, slice_text("true"));
+    }
     for (size_t i = first; i < registrar->link_count; i++) {
         if (registrar->links[i].conn != NULL && registrar->links[i].admitted &&
             !(registrar->bare && source_route_has(registrar->broker, registrar->links[i].host))) {
@@ -725,8 +800,13 @@ static void on_command(struct conn *conn, const struct command *command, struct 
     struct broker *broker = link->registrar->broker;
     (void)frame;
     // Other requests mean nothing here: a Java nameserver announces changes of slaves (905).
-    if (!rpc_on_command(link->registrar->rpc, conn, command) &&
-        command->code == REQUEST_RAFTMQ_AUTHORIZE_CHANGE && conn_has_cluster_key(conn)) {
+    if (rpc_on_command(link->registrar->rpc, conn, command)) {
+        return;
+    }
+    if (command->code == REQUEST_RAFTMQ_FIND_GROUP && link->kind == LINK_OWN &&
+        !link->registrar->closing) {
+        group_searches_begin(&link->registrar->searches, conn, command);
+    } else if (command->code == REQUEST_RAFTMQ_AUTHORIZE_CHANGE && conn_has_cluster_key(conn)) {
         struct request verdict = {.command = command};
         access_check_nameserver_change(broker, &verdict);
         conn_send_command(conn, &verdict.response);
@@ -742,6 +822,7 @@ static void on_close(struct conn *conn, enum status why)
     link->takes_changes = false;
     link->told.valid = false;
     rpc_on_close(registrar->rpc, conn, why);
+    group_searches_forget(&registrar->searches, conn);
     if (registrar->closing) {
         if (--registrar->open_count == 0) {
             finish(registrar);

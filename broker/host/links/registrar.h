@@ -37,6 +37,12 @@ const char *registrar_name_holder(const struct registrar *registrar);
 /* How often it has judged whether a nameserver lists another broker under the name. */
 uint64_t registrar_name_rounds(const struct registrar *registrar);
 
+/* Responds to RAFTMQ_GROUP_TOPICS. The response borrows until the next call. Errors:
+ *   STATUS_BUSY       the replica's topics may be old, and it is about to know better
+ *   STATUS_NOT_FOUND  the broker group is not meant to be in routes
+ *   STATUS_REFUSED    this is no replica of the named broker group */
+WARN_UNUSED enum status registrar_report(struct registrar *registrar, struct request *request);
+
 /* Something changed: register at the end of this loop turn. */
 void registrar_soon(struct registrar *registrar);
 /* Is a nameserver about to confirm route changes below this number? One that cannot be reached is

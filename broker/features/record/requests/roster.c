@@ -1,18 +1,8 @@
-/* Lists the broker groups that should be running. A nameserver forgets a group whose replicas are
+/* Lists the broker groups that should be running. A nameserver lists no group whose replicas are
  * all down, so tools ask the other groups for this list. */
 #include "broker/core/broker.h"
+#include "broker/core/config/settings_record.h"
 #include "broker/features/record/record.h"
-
-/* Whether an operator has removed a configured group from the setting `groups`. The topology still
- * lists such a group. */
-static bool is_unconfigured(const struct settings *settings, const struct topology_group *group)
-{
-    bool gone = node_set_count(&group->placed) == 0 && settings->listed_count > 0;
-    for (size_t i = 0; gone && i < settings->listed_count; i++) {
-        gone = !slice_equals(name_slice(&settings->listed[i].name), name_slice(&group->name));
-    }
-    return gone;
-}
 
 void roster_put(const struct broker *broker, struct json_writer *json)
 {
@@ -23,7 +13,7 @@ void roster_put(const struct broker *broker, struct json_writer *json)
     for (size_t i = 0; topology != NULL && i < topology->group_count; i++) {
         const struct topology_group *group = &topology->groups[i];
         if (group->number != METADATA_NUMBER && group_state_is_listed(group->state) &&
-            !is_unconfigured(settings, group)) {
+            !settings_omit_group(settings, group)) {
             json_text(json, name_slice(&group->name));
         }
     }

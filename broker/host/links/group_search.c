@@ -1,0 +1,203 @@
+#include "broker/host/links/group_search.h"
+
+#include "broker/core/channel/command_copy.h"
+#include "broker/host/links/known_groups.h"
+#include "common/base/min_max.h"
+#include "common/base/settings/config_syntax.h"
+#include "common/remoting/body_register.h"
+#include "common/remoting/draft.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
+
+#include <stdlib.h>
+
+enum {
+    SEARCHES_MAX = 256,
+    SEARCH_MS = 2500,
+    BETTER_MS = 500, /* After one replica has sent its topics, the others get this long. */
+};
+
+/* What a replica's response is worth, in ascending order. */
+enum worth { WORTH_NOTHING, WORTH_LEFT, WORTH_CUT_OFF, WORTH_BUSY, WORTH_FOLLOWER, WORTH_LEADER };
+
+/* It outlives its response until all replicas' calls have ended. */
+struct search {
+    struct group_searches *searches; /* NULL once it has responded or is abandoned. */
+    struct list link;
+    struct conn *conn;
+    struct command response; /* Without fields. */
+    size_t calls;
+    uint64_t deadline_ms;
+    enum worth worth;
+    struct command *best; /* Owned; NULL: no replica has responded. */
+};
+
+void group_searches_init(struct group_searches *searches, struct broker *broker)
+{
+    *searches = (struct group_searches){.broker = broker};
+    list_init(&searches->open);
+}
+
+static uint64_t now_ms(const struct group_searches *searches)
+{
+    return clock_monotonic_ms(searches->broker->ports->clock);
+}
+
+static bool is_with_majority(const struct broker *broker)
+{
+    const struct broker_ports *ports = broker->ports;
+    return !broker->stopping &&
+           (broker_leads(broker) ? ports->quorum_fresh(ports->context)
+                                 : ports->members.hears_leader(ports->members.context));
+}
+
+static void detach(struct search *search)
+{
+    search->searches->count--;
+    search->searches = NULL;
+    list_remove(&search->link);
+    free(search->best);
+    search->best = NULL;
+}
+
+static void respond(struct search *search)
+{
+    struct command response = search->response;
+    if (search->best != NULL) {
+        response = *search->best;
+        response.opaque = search->response.opaque;
+    } else {
+        // A replica that is cut off itself learns nothing from silence.
+        bool counts = is_with_majority(search->searches->broker);
+        response_set_status(&response, counts ? STATUS_TIMED_OUT : STATUS_NO_LEADER,
+                            (struct slice){0});
+    }
+    conn_send_command(search->conn, &response);
+    detach(search);
+}
+
+static enum worth worth_of(const struct command *response)
+{
+    enum status status = response == NULL ? STATUS_TIMED_OUT : response_status(response);
+    if (status != STATUS_OK) {
+        return status == STATUS_BUSY        ? WORTH_BUSY
+               : status == STATUS_NOT_FOUND ? WORTH_LEFT
+                                            : WORTH_NOTHING;
+    }
+    if (field_text(response, FIELD_CUT_OFF).size > 0) {
+        return WORTH_CUT_OFF;
+    }
+    return field_number(response, "brokerId") == 0 ? WORTH_LEADER : WORTH_FOLLOWER;
+}
+
+static void consider(struct search *search, const struct command *response)
+{
+    enum worth worth = worth_of(response);
+    bool newer = worth == search->worth && worth != WORTH_NOTHING &&
+                 field_number(response, "timestamp") > field_number(search->best, "timestamp");
+    if (worth > search->worth || newer) {
+        free(search->best);
+        search->best = command_copy(response);
+        search->worth = worth;
+    }
+    if (worth == WORTH_LEADER) {
+        respond(search);
+    } else if (worth == WORTH_FOLLOWER) {
+        search->deadline_ms = u64_min(search->deadline_ms, now_ms(search->searches) + BETTER_MS);
+    }
+}
+
+static void on_response(void *context, const struct command *response)
+{
+    struct search *search = context;
+    if (search->searches != NULL) {
+        consider(search, response);
+    }
+    if (--search->calls > 0) {
+        return;
+    }
+    if (search->searches != NULL) {
+        respond(search);
+    }
+    free(search);
+}
+
+static void ask_replicas(struct search *search, const struct command *request, bool of_cluster)
+{
+    const struct broker *broker = search->searches->broker;
+    struct slice name = field_text(request, "brokerName");
+    struct replica_hosts replicas = {0};
+    struct slice text;
+    if (of_cluster) {
+        known_groups_locate(broker, name, &replicas);
+    }
+    struct slice rest = field_text(request, FIELD_REPLICAS);
+    for (size_t i = 0; i < MEMBERS_MAX && config_next_item(&rest, ';', &text); i++) {
+        struct host host;
+        if (host_parse(text, &host) == STATUS_OK) {
+            replica_hosts_add(&replicas, host);
+        }
+    }
+    struct draft question;
+    draft_init_json(&question, REQUEST_RAFTMQ_GROUP_TOPICS, 0);
+    draft_text(&question, "brokerName", name);
+    draft_number(&question, "timestamp", field_number(request, "timestamp"));
+    draft_number(&question, "counter", field_number(request, "counter"));
+    search->calls = replicas.count + 1; // A call may end at once, and must not free the search.
+    for (size_t i = 0; i < replicas.count; i++) {
+        broker->ports->ask_peer(broker->ports->context, replicas.hosts[i], &question.command,
+                                on_response, search);
+    }
+    on_response(search, NULL);
+}
+
+void group_searches_begin(struct group_searches *searches, struct conn *conn,
+                          const struct command *request)
+{
+    const struct broker *broker = searches->broker;
+    struct slice name = field_text(request, "brokerName");
+    bool of_cluster =
+        slice_equals(field_text(request, "clusterName"), name_slice(&broker->settings->cluster));
+    enum status status = name.size > NAME_MAX_SIZE         ? STATUS_INVALID_ARGUMENT
+                         : searches->count == SEARCHES_MAX ? STATUS_OVERLOADED
+                         : !is_with_majority(broker)       ? STATUS_NO_LEADER
+                         : of_cluster && known_groups_has_left(broker, name) ? STATUS_NOT_FOUND
+                                                                             : STATUS_PENDING;
+    struct command response;
+    command_init_response(&response, request, 0);
+    if (status != STATUS_PENDING) {
+        response_set_status(&response, status, (struct slice){0});
+        conn_send_command(conn, &response);
+        return;
+    }
+    struct search *search = mem_alloc(sizeof *search);
+    *search = (struct search){.searches = searches,
+                              .conn = conn,
+                              .response = response,
+                              .deadline_ms = now_ms(searches) + SEARCH_MS};
+    list_append(&searches->open, &search->link);
+    searches->count++;
+    ask_replicas(search, request, of_cluster);
+}
+
+void group_searches_tick(struct group_searches *searches)
+{
+    LIST_FOREACH(at, &searches->open)
+    {
+        struct search *search = CONTAINER_OF(at, struct search, link);
+        if (now_ms(searches) >= search->deadline_ms) {
+            respond(search);
+        }
+    }
+}
+
+void group_searches_forget(struct group_searches *searches, const struct conn *conn)
+{
+    LIST_FOREACH(at, &searches->open)
+    {
+        struct search *search = CONTAINER_OF(at, struct search, link);
+        if (search->conn == conn) {
+            detach(search);
+        }
+    }
+}
