@@ -39,6 +39,9 @@ static void note_caller(struct connection *connection, const struct command *com
 static void respond(struct connection *connection, const struct command *command)
 {
     struct command response;
+    if (route_refusal_takes(connection, command)) {
+        return;
+    }
     if (command->code == REQUEST_GET_BROKER_CLUSTER_INFO) {
         note_caller(connection, command);
     }
@@ -47,6 +50,9 @@ static void respond(struct connection *connection, const struct command *command
     }
     nameserver_answer(connection->nameserver, command, conn_id(connection->conn), connection->view,
                       &response);
+    if (command->code == REQUEST_REGISTER_BROKER) {
+        route_search_enlist(connection);
+    }
     struct slice topic;
     if (command->code == REQUEST_GET_ROUTEINFO_BY_TOPIC &&
         response.code == RESPONSE_TOPIC_NOT_EXIST && !conn_has_cluster_key(connection->conn) &&
@@ -117,6 +123,14 @@ static void on_verdict(void *context, enum status status, const struct command *
     free(change);
 }
 
+struct rpc *nameserver_rpc(struct nameserver *nameserver)
+{
+    if (nameserver->rpc == NULL) {
+        nameserver->rpc = rpc_new(nameserver->options.loop, CHANGES_MAX);
+    }
+    return nameserver->rpc;
+}
+
 static void ask_broker(struct connection *client, struct slice frame)
 {
     struct nameserver *nameserver = client->nameserver;
@@ -130,15 +144,12 @@ static void ask_broker(struct connection *client, struct slice frame)
     command_add(&question, FIELD_FORWARD_HOST,
                 slice_text(host_text(conn_peer(client->conn), from)));
     question.body = frame;
-    if (nameserver->rpc == NULL) {
-        nameserver->rpc = rpc_new(nameserver->options.loop, CHANGES_MAX);
-    }
     enum status status = STATUS_CONNECT_FAILED;
     if (!list_empty(&nameserver->brokers)) {
         struct connection *broker =
             CONTAINER_OF(nameserver->brokers.prev, struct connection, in_brokers);
-        status = rpc_call(nameserver->rpc, broker->conn, &question, VERDICT_TIMEOUT_MS, on_verdict,
-                          change);
+        status = rpc_call(nameserver_rpc(nameserver), broker->conn, &question, VERDICT_TIMEOUT_MS,
+                          on_verdict, change);
     }
     if (status != STATUS_PENDING) {
         on_verdict(change, status, NULL);
@@ -161,7 +172,7 @@ void nameserver_serve(struct connection *connection, const struct command *comma
     struct nameserver *nameserver = connection->nameserver;
     bool node = conn_has_cluster_key(connection->conn);
     if (command_is_response(command)) {
-        if (node && nameserver->rpc != NULL) {
+        if ((node || !nameserver->key_required) && nameserver->rpc != NULL) {
             rpc_on_command(nameserver->rpc, connection->conn, command);
         }
         return;
@@ -196,6 +207,7 @@ void nameserver_serve(struct connection *connection, const struct command *comma
 void nameserver_forget(struct connection *connection)
 {
     list_remove(&connection->in_brokers);
+    list_remove(&connection->in_scouts);
     for (struct list *link; (link = list_pop(&connection->changes)) != NULL;) {
         CONTAINER_OF(link, struct change, link)->client = NULL;
     }

@@ -102,7 +102,8 @@ enum status nameserver_new(const struct nameserver_options *options, struct name
     nameserver->scanner.data = nameserver;
     nameserver->sweeper.data = nameserver;
     nameserver->started_ms = clock_monotonic_ms(options->clock);
-    nameserver->handles_open = 4;
+    nameserver->handles_open = 5;
+    route_search_init(nameserver);
     route_wait_init(nameserver);
     uv_timer_init(options->loop, &nameserver->sweeper);
     uv_timer_init(options->loop, &nameserver->scanner);
@@ -223,9 +224,12 @@ static void on_close(struct conn *conn, enum status why)
         mishaps_note(&nameserver->mishaps, &event, clock_monotonic_ms(nameserver->options.clock),
                      MISHAP_MEMORY_MS);
     }
+    if (list_linked(&connection->in_scouts)) {
+        route_search_follow(nameserver);
+    }
+    route_wait_forget(connection);
     nameserver_forget(connection);
     admission_leave(connection);
-    route_wait_forget(connection);
     size_t before = route_table_broker_count(nameserver->routes);
     route_table_disconnect(nameserver->routes, conn_id(conn));
     route_wait_follow(nameserver);
@@ -270,6 +274,8 @@ static void on_scan(uv_timer_t *timer)
     size_t before = route_table_broker_count(nameserver->routes);
     uint64_t now = clock_monotonic_ms(nameserver->options.clock);
     route_table_expire(nameserver->routes, now);
+    route_search_follow(nameserver);
+    route_refusal_scan(nameserver);
     route_wait_follow(nameserver);
     if (!nameserver->sweeping && !route_table_knows_leader(nameserver->routes) &&
         now - nameserver->started_ms >= LEADERLESS_MS) {
@@ -303,6 +309,7 @@ void nameserver_close(struct nameserver *nameserver, void (*closed)(void *contex
     uv_close((uv_handle_t *)&nameserver->scanner, on_handle_closed);
     uv_close((uv_handle_t *)&nameserver->sweeper, on_handle_closed);
     uv_close((uv_handle_t *)&nameserver->route_wait.timer, on_handle_closed);
+    uv_close((uv_handle_t *)&nameserver->route_search.timer, on_handle_closed);
     LIST_FOREACH(at, &nameserver->connections)
     {
         conn_close(CONTAINER_OF(at, struct connection, in_nameserver)->conn, STATUS_OK);

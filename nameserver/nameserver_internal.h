@@ -11,7 +11,9 @@
 #include "nameserver/kv_config.h"
 #include "nameserver/missing_topics.h"
 #include "nameserver/nameserver.h"
-#include "nameserver/route_table.h"
+#include "nameserver/route_absence.h"
+#include "nameserver/route_refusal.h"
+#include "nameserver/route_search.h"
 #include "nameserver/route_wait.h"
 
 /* A stock client asks only for routes, and stays with its nameserver while its connection lasts. */
@@ -33,6 +35,8 @@ struct connection {
     struct list in_brokers;
     struct list changes; /* Requests that wait for a broker's verdict. */
     struct route_waiter waiter;
+    struct list in_scouts;
+    uint64_t refused_ms; /* When it was last refused a route; 0: never. */
 };
 
 /* Who may send a request once the cluster key is required. */
@@ -61,6 +65,8 @@ struct nameserver {
     uint64_t started_ms;
     struct route_table *routes;
     struct route_wait route_wait;
+    struct route_search route_search;
+    struct route_refusals refusals;
     struct kv_config *kv;
     struct callers callers;
     struct deleted_topics deleted;
@@ -96,8 +102,14 @@ uint64_t nameserver_certificate_expiry_ms(const struct nameserver *nameserver);
 /* guard.c: respond to a command if its sender may send it. */
 void nameserver_serve(struct connection *connection, const struct command *command,
                       struct slice frame);
+/* For requests to brokers. The nameserver owns it. */
+struct rpc *nameserver_rpc(struct nameserver *nameserver);
 /* Before a connection is freed. */
 void nameserver_forget(struct connection *connection);
+
+/* Reads the fields with which a replica describes itself. `out` borrows from the command. */
+WARN_UNUSED enum status nameserver_read_replica(const struct command *command,
+                                                struct registration *out);
 
 /* The handlers, one for each request code. */
 enum status nameserver_register_broker(struct request *request);

@@ -26,7 +26,15 @@ static void read_reach(const struct command *command, struct registration *out)
     command_find(command, FIELD_EXTERNAL_ADDRESS, &out->external_address);
     command_find(command, FIELD_FLOATING_ADDRESS, &out->floating_address);
     command_find(command, FIELD_FLOATING_LEAVING, &out->floating_leaving);
+    command_find(command, FIELD_REPLICAS, &out->replicas);
+    command_find(command, FIELD_ROSTER, &out->roster);
     out->cut_off = command_find(command, FIELD_CUT_OFF, &(struct slice){0});
+}
+
+enum status nameserver_read_replica(const struct command *command, struct registration *out)
+{
+    read_reach(command, out);
+    return read_identity(command, out);
 }
 
 enum status nameserver_register_broker(struct request *request)
@@ -37,7 +45,7 @@ enum status nameserver_register_broker(struct request *request)
     bool compressed = false;
     int32_t crc = 0;
     int64_t lease_ms = 0;
-    enum status status = read_identity(command, &registration);
+    enum status status = nameserver_read_replica(command, &registration);
     if (status == STATUS_OK) {
         status = read_changes(command, &registration);
     }
@@ -58,7 +66,6 @@ enum status nameserver_register_broker(struct request *request)
         return STATUS_MALFORMED;
     }
     status = command_bool(command, "compressed", &compressed);
-    read_reach(command, &registration);
     registration.lease_ms = lease_ms > 0 ? (uint64_t)lease_ms : 0;
     registration.drop_absent =
         config_boolean(nameserver->options.settings, "deleteTopicWithBrokerRegistration");
@@ -151,6 +158,9 @@ enum status nameserver_unregister_broker(struct request *request)
     if (status == STATUS_OK) {
         route_table_unregister(request->nameserver->routes, identity.broker, identity.address,
                                identity.id);
+    }
+    if (status == STATUS_OK && command_find(request->command, FIELD_LEAVES, &(struct slice){0})) {
+        route_table_leave(request->nameserver->routes, identity.broker);
     }
     return status;
 }

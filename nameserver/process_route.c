@@ -19,7 +19,7 @@ enum status nameserver_route(struct request *request)
     struct nameserver *nameserver = request->nameserver;
     struct slice topic;
     struct slice order = {0};
-    struct slice encoded;
+    struct slice encoded = {0};
     enum status status = command_text(request->command, "topic", NAME_MAX_SIZE, &topic);
     if (status != STATUS_OK) {
         return status;
@@ -32,9 +32,11 @@ enum status nameserver_route(struct request *request)
     if (config_boolean(nameserver->options.settings, "orderMessageEnable")) {
         (void)kv_config_get(nameserver->kv, slice_text(NAMESPACE_ORDER_TOPIC), topic, &order);
     }
-    if (!route_table_route(nameserver->routes,
-                           request->view == VIEW_DIRECT ? VIEW_STABLE : request->view, topic, order,
-                           &encoded)) {
+    enum route_view view = request->view == VIEW_DIRECT ? VIEW_STABLE : request->view;
+    if (command_find(request->command, FIELD_REGISTERED, &(struct slice){0})
+            ? !route_table_registered_route(nameserver->routes, view, topic, order,
+                                            &nameserver->body)
+            : !route_table_route(nameserver->routes, view, topic, order, &encoded)) {
         buf_printf(&nameserver->remark, "No topic route info in name server for the topic: %.*s",
                    SLICE_ARGS(topic));
         return STATUS_TOPIC_UNKNOWN;
@@ -77,6 +79,8 @@ enum status nameserver_cluster_info(struct request *request)
     if (command_find(request->command, FIELD_SERVING, &(struct slice){0})) {
         command_add(request->response, FIELD_SERVING, slice_text("true"));
         route_table_serving(request->nameserver->routes, view, &request->nameserver->body);
+    } else if (command_find(request->command, FIELD_KEPT, &(struct slice){0})) {
+        route_table_kept(request->nameserver->routes, view, &request->nameserver->body);
     } else {
         route_table_clusters(request->nameserver->routes, view, &request->nameserver->body);
     }

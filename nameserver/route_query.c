@@ -5,12 +5,10 @@
 
 enum { SYS_FLAG_UNIT = 1, SYS_FLAG_UNIT_SUB = 2 };
 
-enum listing { LIST_REGISTERED, LIST_SERVING };
+enum listing { LIST_REGISTERED, LIST_SERVING, LIST_KEPT };
 
 static struct broker_data broker_data_of(const struct broker *broker, enum route_view view,
                                          enum listing listing, struct arena *arena);
-static void encode_route(const struct route_table *table, const struct topic *topic,
-                         struct slice order_config, struct buf *out);
 static bool topic_passes(const struct topic *topic, enum topic_filter filter, struct slice cluster);
 
 static struct slice shown_address(const struct address *address, enum route_view view)
@@ -94,42 +92,30 @@ static void name_floating_address(const struct broker *broker, struct broker_dat
     data->addresses[0].address = floating;
 }
 
-static bool is_served(const struct topic *topic)
+static bool is_listed(const struct broker *broker, enum listing listing, bool ordered)
 {
-    LIST_FOREACH(at, &topic->entries)
-    {
-        if (CONTAINER_OF(at, struct entry, in_topic)->broker->address_count > 0) {
-            return true;
-        }
-    }
-    return false;
+    return broker->address_count > 0 ||
+           (listing == LIST_KEPT && broker->last != NULL && (ordered || !route_is_gone(broker)));
 }
 
-bool route_table_route(struct route_table *table, enum route_view view, struct slice name,
-                       struct slice order_config, struct slice *encoded)
+/* The master of a broker group that has no address registered. */
+static struct slice last_address(const struct broker *broker, enum route_view view)
 {
-    struct topic *topic = route_find_topic(table, name);
-    if (topic == NULL || !is_served(topic)) {
-        return false;
+    if (view == VIEW_STABLE && route_floating(broker).size > 0) {
+        return route_floating(broker);
     }
-    if (topic->encoded.size == 0 || topic->generation != table->generation || topic->view != view ||
-        !slice_equals(buf_slice(&topic->order_config), order_config)) {
-        buf_clear(&topic->encoded);
-        buf_clear(&topic->order_config);
-        buf_put_slice(&topic->order_config, order_config);
-        topic->view = view;
-        encode_route(table, topic, order_config, &topic->encoded);
-        topic->generation = table->generation;
-    }
-    *encoded = buf_slice(&topic->encoded);
-    return true;
+    return view == VIEW_STABLE && broker->last->stable.size > 0 ? name_slice(&broker->last->stable)
+                                                                : shown_address(broker->last, view);
 }
 
-static void encode_route(const struct route_table *table, const struct topic *topic,
-                         struct slice order_config, struct buf *out)
+/* Appends nothing, and returns false, if no broker is listed. */
+static bool encode_route(const struct route_table *table, const struct topic *topic,
+                         enum route_view view, enum listing listing, struct slice order_config,
+                         struct buf *out)
 {
     struct arena arena = {0};
     struct topic_route route = {.order_config = order_config};
+    bool ordered = order_config.size > 0 || route_is_ordered(topic);
     size_t count = 0;
     LIST_FOREACH(at, &topic->entries)
     {
@@ -140,19 +126,51 @@ static void encode_route(const struct route_table *table, const struct topic *to
     LIST_FOREACH(at, &topic->entries)
     {
         const struct entry *entry = CONTAINER_OF(at, struct entry, in_topic);
+        if (!is_listed(entry->broker, listing, ordered)) {
+            continue;
+        }
+        struct broker_data *data = &route.brokers[route.broker_count++];
+        *data = broker_data_of(entry->broker, view, listing, &arena);
+        route.queues[route.queue_count++] = entry->queues;
         if (entry->broker->address_count > 0) {
-            route.brokers[route.broker_count++] =
-                broker_data_of(entry->broker, topic->view, LIST_REGISTERED, &arena);
-            name_acting_master(table, entry->broker, topic->view,
-                               &route.brokers[route.broker_count - 1]);
-            if (topic->view == VIEW_STABLE) {
-                name_floating_address(entry->broker, &route.brokers[route.broker_count - 1]);
-            }
-            route.queues[route.queue_count++] = entry->queues;
+            name_acting_master(table, entry->broker, view, data);
+        }
+        if (entry->broker->address_count > 0 && view == VIEW_STABLE) {
+            name_floating_address(entry->broker, data);
         }
     }
-    topic_route_encode(&route, out);
+    if (route.queue_count > 0) {
+        topic_route_encode(&route, out);
+    }
     arena_close(&arena);
+    return route.queue_count > 0;
+}
+
+bool route_table_route(struct route_table *table, enum route_view view, struct slice name,
+                       struct slice order_config, struct slice *encoded)
+{
+    struct topic *topic = route_find_topic(table, name);
+    if (topic == NULL) {
+        return false;
+    }
+    if (topic->encoded.size == 0 || topic->generation != table->generation || topic->view != view ||
+        !slice_equals(buf_slice(&topic->order_config), order_config)) {
+        buf_clear(&topic->encoded);
+        buf_clear(&topic->order_config);
+        buf_put_slice(&topic->order_config, order_config);
+        topic->view = view;
+        encode_route(table, topic, view, LIST_KEPT, order_config, &topic->encoded);
+        topic->generation = table->generation;
+    }
+    *encoded = buf_slice(&topic->encoded);
+    return encoded->size > 0;
+}
+
+bool route_table_registered_route(const struct route_table *table, enum route_view view,
+                                  struct slice name, struct slice order_config, struct buf *out)
+{
+    const struct topic *topic = route_find_topic(table, name);
+    return topic != NULL && encode_route(table, topic, view, LIST_REGISTERED, order_config, out);
 }
 
 static struct broker_data broker_data_of(const struct broker *broker, enum route_view view,
@@ -176,6 +194,10 @@ static struct broker_data broker_data_of(const struct broker *broker, enum route
             data.addresses[data.address_count++] = (struct broker_address){address->id, text};
         }
     }
+    if (broker->address_count == 0) {
+        data.addresses[data.address_count++] =
+            (struct broker_address){0, last_address(broker, view)};
+    }
     return data;
 }
 
@@ -189,7 +211,7 @@ static void encode_clusters(const struct route_table *table, enum route_view vie
     MAP_FOREACH(node, &table->brokers)
     {
         const struct broker *broker = CONTAINER_OF(node, struct broker, node);
-        if (broker->address_count > 0) {
+        if (is_listed(broker, listing, broker->ordered_count > 0)) {
             info.brokers[info.broker_count++] = broker_data_of(broker, view, listing, &arena);
         }
     }
@@ -205,6 +227,11 @@ void route_table_clusters(const struct route_table *table, enum route_view view,
 void route_table_serving(const struct route_table *table, enum route_view view, struct buf *out)
 {
     encode_clusters(table, view, LIST_SERVING, out);
+}
+
+void route_table_kept(const struct route_table *table, enum route_view view, struct buf *out)
+{
+    encode_clusters(table, view, LIST_KEPT, out);
 }
 
 void route_table_members(const struct route_table *table, enum route_view view,
@@ -308,7 +335,8 @@ static int64_t routed_groups(const struct route_table *table, struct slice clust
     MAP_FOREACH(node, &table->brokers)
     {
         const struct broker *broker = CONTAINER_OF(node, struct broker, node);
-        count += broker->routed && slice_equals(name_slice(&broker->cluster), cluster);
+        bool here = broker->routed || broker->standing > GROUP_PLAIN;
+        count += here && slice_equals(name_slice(&broker->cluster), cluster);
     }
     return count;
 }
@@ -320,7 +348,11 @@ bool route_table_lacks_groups(const struct route_table *table)
     MAP_FOREACH(node, &table->brokers)
     {
         const struct broker *broker = CONTAINER_OF(node, struct broker, node);
-        if (!broker->routed || broker->cluster_groups == 0) {
+        if (broker->standing == GROUP_AWAITED && !route_is_gone(broker)) {
+            return true;
+        }
+        // Release 0.7 names no roster, and only counts.
+        if (!broker->routed || broker->standing != GROUP_PLAIN || broker->cluster_groups == 0) {
             continue;
         }
         if (!slice_equals(name_slice(&broker->cluster), cluster)) {

@@ -8,11 +8,9 @@
 
 #include <stdlib.h>
 
-static bool text_valid(struct slice text);
 static enum status check(const struct route_table *table, const struct registration *registration);
 static enum status check_room(const struct route_table *table,
                               const struct registration *registration);
-static struct broker *take_broker(struct route_table *table, struct slice name);
 static struct address *take_address(struct route_table *table, struct broker *broker,
                                     const struct registration *registration, bool *is_new);
 static void evict_holder(struct route_table *table, struct broker *broker, int64_t id,
@@ -25,7 +23,6 @@ static void merge_topics(struct route_table *table, struct broker *broker,
 static struct entry *take_entry(struct route_table *table, struct broker *broker,
                                 struct slice topic_name, bool *is_new);
 static void drop_entry(struct route_table *table, struct entry *entry);
-static void drop_entries(struct route_table *table, struct broker *broker);
 static void free_broker(struct route_table *table, struct broker *broker);
 
 struct route_table *route_table_new(void)
@@ -79,13 +76,13 @@ static void set_alias(struct route_table *table, struct name *alias, struct slic
     }
 }
 
-static void set_lapsed(struct broker *broker, const struct address *address)
+void route_copy_address(struct address **copy, const struct address *address)
 {
-    free(broker->lapsed);
-    broker->lapsed = NULL;
+    free(*copy);
+    *copy = NULL;
     if (address != NULL) {
-        broker->lapsed = mem_alloc(sizeof *address);
-        *broker->lapsed = *address;
+        *copy = mem_alloc(sizeof *address);
+        **copy = *address;
     }
 }
 
@@ -106,7 +103,7 @@ static void note_contact(struct route_table *table, struct address *address, boo
     if (broker->lapsed != NULL &&
         (address->id == 0 ||
          slice_equals(name_slice(&broker->lapsed->text), name_slice(&address->text)))) {
-        set_lapsed(broker, NULL);
+        route_copy_address(&broker->lapsed, NULL);
     }
 }
 
@@ -136,7 +133,7 @@ enum status route_table_register(struct route_table *table, const struct registr
     if (status != STATUS_OK) {
         return status;
     }
-    struct broker *broker = take_broker(table, registration->broker);
+    struct broker *broker = route_take_broker(table, registration->broker);
     if (!slice_equals(name_slice(&broker->cluster), registration->cluster)) {
         (void)name_set(&broker->cluster, registration->cluster); // Its size was checked.
         table->generation++;
@@ -153,6 +150,7 @@ enum status route_table_register(struct route_table *table, const struct registr
     set_alias(table, &address->stable, registration->stable_address);
     set_alias(table, &address->external, registration->external_address);
     address->owner = registration->owner;
+    address->scouts = registration->replicas.size > 0;
     address->lineage = registration->lineage;
     address->version = registration->topics.version;
     if (!name_set(&address->ha_address, registration->ha_address)) {
@@ -160,6 +158,7 @@ enum status route_table_register(struct route_table *table, const struct registr
     }
     note_contact(table, address, registration->cut_off && registration->id != 0, now_ms);
     route_floating_register(table, address, registration, now_ms);
+    route_absence_register(table, broker, registration, now_ms);
     if (registration->id == 0) {
         note_loss(broker, registration, now_ms);
         broker->term = registration->topics.version.state;
@@ -225,14 +224,29 @@ static bool is_outranked(const struct broker *broker, const struct registration 
     return held.id != 0 && offered.id != 0 && offered.epoch < held.epoch && has_master(broker);
 }
 
+static enum status check_topics(const struct route_table *table,
+                                const struct registration *registration)
+{
+    for (size_t i = 0; i < registration->topics.count; i++) {
+        if (!route_text_valid(registration->topics.topics[i].name)) {
+            return STATUS_INVALID_ARGUMENT;
+        }
+    }
+    return check_room(table, registration);
+}
+
 /* Refuse before anything is changed. */
 static enum status check(const struct route_table *table, const struct registration *registration)
 {
-    if (!text_valid(registration->cluster) || !text_valid(registration->broker) ||
-        !text_valid(registration->address) || registration->id < 0 ||
-        (registration->stable_address.size > 0 && !text_valid(registration->stable_address)) ||
-        (registration->floating_address.size > 0 && !text_valid(registration->floating_address)) ||
-        (registration->external_address.size > 0 && !text_valid(registration->external_address))) {
+    if (!route_text_valid(registration->cluster) || !route_text_valid(registration->broker) ||
+        !route_text_valid(registration->address) || registration->id < 0 ||
+        registration->replicas.size > REPLICAS_TEXT_MAX ||
+        (registration->stable_address.size > 0 &&
+         !route_text_valid(registration->stable_address)) ||
+        (registration->floating_address.size > 0 &&
+         !route_text_valid(registration->floating_address)) ||
+        (registration->external_address.size > 0 &&
+         !route_text_valid(registration->external_address))) {
         return STATUS_INVALID_ARGUMENT;
     }
     const struct broker *broker = route_find_broker(table, registration->broker);
@@ -254,15 +268,23 @@ static enum status check(const struct route_table *table, const struct registrat
             return STATUS_REFUSED;
         }
     }
-    for (size_t i = 0; i < registration->topics.count; i++) {
-        if (!text_valid(registration->topics.topics[i].name)) {
-            return STATUS_INVALID_ARGUMENT;
-        }
-    }
-    return check_room(table, registration);
+    return check_topics(table, registration);
 }
 
-static struct entry *find_entry(const struct topic *topic, const struct broker *broker)
+enum status route_replace_topics(struct route_table *table, struct broker *broker,
+                                 const struct topic_table *topics)
+{
+    const struct registration whole = {
+        .broker = name_slice(&broker->name), .topics = *topics, .drop_absent = true};
+    enum status status = check_topics(table, &whole);
+    if (status == STATUS_OK) {
+        merge_topics(table, broker, &whole, true);
+        broker->pruned = true; // Its leader's changes do not continue these.
+    }
+    return status;
+}
+
+struct entry *route_find_entry(const struct topic *topic, const struct broker *broker)
 {
     if (topic != NULL) {
         LIST_FOREACH(at, &topic->entries)
@@ -296,7 +318,7 @@ static enum status check_room(const struct route_table *table,
     for (size_t i = 0; i < registration->topics.count; i++) {
         const struct topic *topic = route_find_topic(table, registration->topics.topics[i].name);
         new_topics += topic == NULL;
-        new_entries -= tight && find_entry(topic, broker) != NULL;
+        new_entries -= tight && route_find_entry(topic, broker) != NULL;
     }
     bool room = table->topics.count + new_topics <= TOPICS_MAX &&
                 table->entry_count + new_entries <= ROUTE_ENTRIES_MAX;
@@ -304,7 +326,7 @@ static enum status check_room(const struct route_table *table,
 }
 
 /* Printable ASCII without what would confuse clients that take routes apart as text. */
-static bool text_valid(struct slice text)
+bool route_text_valid(struct slice text)
 {
     for (size_t i = 0; i < text.size; i++) {
         uint8_t c = text.data[i];
@@ -315,7 +337,7 @@ static bool text_valid(struct slice text)
     return text.size > 0 && text.size <= NAME_MAX_SIZE;
 }
 
-static struct broker *take_broker(struct route_table *table, struct slice name)
+struct broker *route_take_broker(struct route_table *table, struct slice name)
 {
     struct broker *broker = route_find_broker(table, name);
     if (broker == NULL) {
@@ -326,6 +348,19 @@ static struct broker *take_broker(struct route_table *table, struct slice name)
         map_put(&table->brokers, &broker->node, name_slice(&broker->name));
     }
     return broker;
+}
+
+/* A silent group's messages must not go to the group that has its address now. */
+static void release_last(struct route_table *table, const struct broker *heir, struct slice address)
+{
+    MAP_FOREACH(node, &table->brokers)
+    {
+        struct broker *broker = CONTAINER_OF(node, struct broker, node);
+        if (broker != heir && broker->address_count == 0 && broker->last != NULL &&
+            slice_equals(name_slice(&broker->last->text), address)) {
+            route_set_standing(table, broker, GROUP_PLAIN);
+        }
+    }
 }
 
 /* The entry of an address, under this broker and id from now on. */
@@ -344,6 +379,7 @@ static struct address *take_address(struct route_table *table, struct broker *br
     evict_holder(table, broker, registration->id, registration->address);
     if (address == NULL) {
         *is_new = true;
+        release_last(table, broker, registration->address);
         address = mem_zalloc(sizeof *address);
         (void)name_set(&address->text, registration->address);
         address->id = registration->id;
@@ -379,16 +415,20 @@ static void place_address(struct broker *broker, struct address *address)
     broker->address_count++;
 }
 
-/* An address is gone for good; with a broker's last one go its topics, while its name and term are
- * remembered. */
+/* An address is gone for good. With a broker's last one go its topics, unless it is kept, while its
+ * name and term are remembered. */
 static void lose_address(struct route_table *table, struct address *address)
 {
     struct broker *broker = address->broker;
+    if (broker->address_count == 1) {
+        route_copy_address(&broker->last, broker->lapsed != NULL ? broker->lapsed : address);
+    }
     drop_address(table, address);
     if (broker->address_count == 0) {
-        drop_entries(table, broker);
+        route_set_standing(table, broker, broker->standing);
         table->group_changes += broker->routed;
         broker->routed = false;
+        broker->away = true;
     }
 }
 
@@ -402,11 +442,29 @@ static void drop_address(struct route_table *table, struct address *address)
     free(address);
 }
 
+static void set_ordered(struct entry *entry, bool ordered)
+{
+    entry->broker->ordered_count += (size_t)ordered - entry->ordered;
+    entry->ordered = ordered;
+}
+
+static bool is_ordered(const struct topic_config *config)
+{
+    bool ordered = config->order;
+    for (size_t i = 0; i < config->attribute_count; i++) {
+        ordered |= slice_equals_text(config->attributes[i].name, "message.type") &&
+                   slice_equals_text(config->attributes[i].value, "FIFO");
+    }
+    return ordered;
+}
+
 static void merge_topics(struct route_table *table, struct broker *broker,
                          const struct registration *registration, bool changed)
 {
+    bool drops_absent = (registration->drop_absent && changed) || broker->away;
+    broker->topics = registration->topics.version;
     if (!registration->changes_only) {
-        broker->pruned = false;
+        broker->pruned = broker->away = false;
         LIST_FOREACH(at, &broker->entries)
         {
             CONTAINER_OF(at, struct entry, in_broker)->kept = false;
@@ -425,6 +483,7 @@ static void merge_topics(struct route_table *table, struct broker *broker,
                 .perm = config->perm,
                 .sys_flag = config->sys_flag,
             };
+            set_ordered(entry, is_ordered(config));
             table->generation++;
         }
         // The broker is about to delete the topic, and a deletion itself changes no route.
@@ -432,7 +491,7 @@ static void merge_topics(struct route_table *table, struct broker *broker,
             drop_entry(table, entry);
         }
     }
-    if (registration->drop_absent && changed && !registration->changes_only) {
+    if (drops_absent && !registration->changes_only) {
         LIST_FOREACH(at, &broker->entries)
         {
             struct entry *entry = CONTAINER_OF(at, struct entry, in_broker);
@@ -481,6 +540,7 @@ static struct entry *take_entry(struct route_table *table, struct broker *broker
 static void drop_entry(struct route_table *table, struct entry *entry)
 {
     struct topic *topic = entry->topic;
+    set_ordered(entry, false);
     list_remove(&entry->in_topic);
     list_remove(&entry->in_broker);
     table->entry_count--;
@@ -494,7 +554,7 @@ static void drop_entry(struct route_table *table, struct entry *entry)
     }
 }
 
-static void drop_entries(struct route_table *table, struct broker *broker)
+void route_drop_entries(struct route_table *table, struct broker *broker)
 {
     LIST_FOREACH(at, &broker->entries)
     {
@@ -504,8 +564,9 @@ static void drop_entries(struct route_table *table, struct broker *broker)
 
 static void free_broker(struct route_table *table, struct broker *broker)
 {
-    drop_entries(table, broker); // They point at it.
+    route_set_standing(table, broker, GROUP_PLAIN); // Its entries point at it, and go.
     map_remove(&table->brokers, &broker->node);
+    buf_close(&broker->replicas);
     free(broker->lapsed);
     free(broker);
 }
@@ -556,32 +617,26 @@ static bool has_master(const struct broker *broker)
     return false;
 }
 
-/* A nameserver that is cut off would lose a cluster's groups one by one, as they last registered,
- * and give out routes with only some. So once one lease ends, those that are about to end go too.
- */
-static bool has_lapsed(const struct address *address, uint64_t now_ms, bool with_another)
+/* Silence alone does not end a broker group that routes keep. */
+static bool is_needed(const struct broker *broker, uint64_t now_ms)
 {
-    bool early = with_another && address->broker->cluster_groups > 0;
-    return address->expires_ms <= now_ms + (early ? address->lease_ms / 3 : 0);
+    bool keeps =
+        !list_empty(&broker->entries) && (broker->ordered_count > 0 || !route_is_gone(broker));
+    return broker->address_count > 0 || keeps || now_ms < broker->named_until_ms;
 }
 
 void route_table_expire(struct route_table *table, uint64_t now_ms)
 {
-    bool any = false;
-    MAP_FOREACH(node, &table->addresses)
-    {
-        any |= has_lapsed(CONTAINER_OF(node, struct address, node), now_ms, false);
-    }
     MAP_FOREACH(node, &table->addresses)
     {
         struct address *address = CONTAINER_OF(node, struct address, node);
-        if (!has_lapsed(address, now_ms, any)) {
+        if (address->expires_ms > now_ms) {
             continue;
         }
         const struct address *lapsed = address->broker->lapsed;
         if (route_address_forwards(address) && !address->cut_off &&
             (lapsed == NULL || lapsed->id != 0)) {
-            set_lapsed(address->broker, address);
+            route_copy_address(&address->broker->lapsed, address);
         }
         lose_address(table, address);
     }
@@ -594,7 +649,7 @@ void route_table_expire(struct route_table *table, uint64_t now_ms)
             continue;
         }
         broker->term = 0; // Its followers may be those of a group that begins anew.
-        if (broker->address_count == 0) {
+        if (!is_needed(broker, now_ms)) {
             free_broker(table, broker);
         }
     }
@@ -682,7 +737,7 @@ void route_table_delete_topic(struct route_table *table, struct slice topic, str
 void route_table_delete_route(struct route_table *table, struct slice topic, struct slice broker)
 {
     struct entry *entry =
-        find_entry(route_find_topic(table, topic), route_find_broker(table, broker));
+        route_find_entry(route_find_topic(table, topic), route_find_broker(table, broker));
     if (entry != NULL) {
         entry->broker->pruned = true;
         drop_entry(table, entry);
@@ -692,7 +747,7 @@ void route_table_delete_route(struct route_table *table, struct slice topic, str
 enum status route_table_put_topic(struct route_table *table, struct slice topic,
                                   const struct queue_data *queues, size_t count)
 {
-    if (!text_valid(topic)) {
+    if (!route_text_valid(topic)) {
         return STATUS_INVALID_ARGUMENT;
     }
     if (table->entry_count + count > ROUTE_ENTRIES_MAX || table->topics.count >= TOPICS_MAX) {

@@ -4,7 +4,8 @@
  * nameserver is complete after one period. Fenced by term: of a broker name, address id 0 (the one
  * that clients write to) goes to the highest stateVersion ever seen for that name, also after its
  * holder has lapsed, so a deposed leader cannot win the route back. The name and its term are
- * forgotten BROKER_MEMORY_MS after the last accepted registration.
+ * forgotten BROKER_MEMORY_MS after the last accepted registration. The queues of a raftmq broker
+ * group outlast its addresses: see route_absence.h.
  *
  * Pure: no I/O; time is an argument, monotonic milliseconds. Loop thread only.
  * Source: RouteInfoManager (semantics of registration; fencing goes further). */
@@ -20,6 +21,7 @@ enum {
     BROKERS_MAX = 1024,
     ADDRESSES_PER_BROKER_MAX = 32,
     ROUTE_ENTRIES_MAX = 4000000, /* Pairs of topic and broker, 100 bytes each. */
+    REPLICAS_TEXT_MAX = 8192,
     LEASE_DEFAULT_MS = 120 * 1000,
     LEASE_MAX_MS = 3600 * 1000,
     BROKER_MEMORY_MS = 600 * 1000,
@@ -65,6 +67,8 @@ struct registration {
     int64_t cluster_groups; /* How many broker groups its cluster has; 0: not stated. */
     /* How many replicas could hold its floating address; 0: there is none. */
     int64_t floating_replicas;
+    struct slice replicas; /* FIELD_REPLICAS; empty: its queues go with its last address. */
+    struct slice roster;   /* FIELD_ROSTER; optional. */
 };
 
 /* Register a broker's address, or renew its lease. Copies.
@@ -130,9 +134,13 @@ WARN_UNUSED enum status route_table_put_topic(struct route_table *table, struct 
                                               const struct queue_data *queues, size_t count);
 
 /* The encoded TopicRouteData of a topic, with order_config in it unless empty; false if no broker
- * with an address serves it. Borrows until the table changes or it is asked again. */
+ * serves it. Borrows until the table changes or it is asked again. */
 bool route_table_route(struct route_table *table, enum route_view view, struct slice topic,
                        struct slice order_config, struct slice *encoded);
+
+/* Appended: the same without the broker groups that have no address registered. */
+bool route_table_registered_route(const struct route_table *table, enum route_view view,
+                                  struct slice topic, struct slice order_config, struct buf *out);
 
 /* Appended: the encoded ClusterInfo. */
 void route_table_clusters(const struct route_table *table, enum route_view view, struct buf *out);
@@ -140,11 +148,14 @@ void route_table_clusters(const struct route_table *table, enum route_view view,
 /* The same, with only masters and the followers that pass requests on to one. */
 void route_table_serving(const struct route_table *table, enum route_view view, struct buf *out);
 
+/* The same, with the silent broker groups that any route keeps. */
+void route_table_kept(const struct route_table *table, enum route_view view, struct buf *out);
+
 /* False if no broker has had a master for LEADERLESS_MS, as of the last route_table_expire(), or
  * ever. */
 bool route_table_knows_leader(const struct route_table *table);
 
-/* Whether a leader's cluster has more broker groups than have their topics here. */
+/* Whether a broker group's topics are awaited, or a leader counts more groups than are here. */
 bool route_table_lacks_groups(const struct route_table *table);
 /* Whether a route lacks a floating address, which a replica that is not registered may hold. */
 bool route_table_lacks_holders(const struct route_table *table);

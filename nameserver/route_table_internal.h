@@ -6,8 +6,8 @@
 #include "nameserver/route_table.h"
 
 /* Invariants: an address is in exactly one broker's list and in `addresses`; a topic has at least
- * one entry; every entry's broker is in `brokers` and has an address; generation rises whenever an
- * answer could change. */
+ * one entry; every entry's broker is in `brokers`, and has an address or `last`; generation rises
+ * whenever an answer could change. */
 struct route_table {
     struct map brokers;   /* By name; also those that are only remembered. */
     struct map addresses; /* By address. */
@@ -16,6 +16,8 @@ struct route_table {
     uint64_t generation;
     bool knows_leader;
     uint64_t group_changes;
+    size_t unsure_count; /* Brokers that are GROUP_AWAITED or GROUP_DOUBTED. */
+    uint64_t scout_turn;
     uint64_t led_ms;      /* When a broker was last seen to have a master. */
     uint64_t contact_ms;  /* Of the last registration that was not cut off, */
     bool contact_doubted; /* and whether one that was has come since. */
@@ -28,6 +30,22 @@ struct moving {
     struct name from;    /* The former holder's own address. */
     uint64_t since_ms;   /* When the wait first started. */
     uint64_t until_ms;   /* 0: route_table_expire() starts the wait. */
+};
+
+/* What the table knows of a broker group's topics. */
+enum standing {
+    GROUP_UNKNOWN, /* Only followers have registered, as Apache's do. */
+    GROUP_PLAIN,   /* They go with its last address: it is Apache's, or has left the routes. */
+    GROUP_AWAITED, /* It belongs to a cluster, and none of its topics is known. */
+    GROUP_DOUBTED, /* They are from a replica without a leader, which may lack the latest. */
+    GROUP_KEPT,    /* They stay while it is silent. */
+};
+
+/* The search for a broker group whose leader is not heard. Zeroed when that registers. */
+struct search {
+    enum { SEARCH_NONE, SEARCH_RESTING, SEARCH_UNDER_WAY } state;
+    uint64_t due_ms;    /* Of the next one. */
+    uint64_t missed_ms; /* For how long searches in a row have found no replica. */
 };
 
 struct broker {
@@ -48,6 +66,15 @@ struct broker {
     /* Owned, and in no list: its master whose lease lapsed, or else such a follower. NULL once a
      * master has registered again. */
     struct address *lapsed;
+    /* Owned, and in no list: what routes name while it has no address. May be NULL. */
+    struct address *last;
+    enum standing standing;
+    struct search search;
+    struct buf replicas;        /* As its last registration stated. */
+    struct data_version topics; /* Of its entries. */
+    size_t ordered_count;       /* Of its entries. */
+    uint64_t named_until_ms;    /* It is remembered until then, because a roster has named it. */
+    bool away; /* It has had no address since its last whole registration, and may be new. */
     struct moving moving;
     bool routed;            /* A leader has registered, and an address has remained ever since. */
     int64_t cluster_groups; /* As its last leader stated. */
@@ -70,6 +97,7 @@ struct address {
     uint64_t lease_ms;
     uint64_t expires_ms;
     uint64_t owner;
+    bool scouts; /* It responds to RAFTMQ_FIND_GROUP. */
     bool cut_off;
     uint64_t cut_off_ms; /* When it first said so. */
 };
@@ -90,6 +118,7 @@ struct entry {
     struct topic *topic;
     struct broker *broker;
     struct queue_data queues; /* .broker borrows from the broker. */
+    bool ordered;             /* Or FIFO. */
     bool kept;                /* Mark while a registration drops what it does not name. */
 };
 
@@ -102,6 +131,26 @@ static inline bool route_address_forwards(const struct address *address)
 struct broker *route_find_broker(const struct route_table *table, struct slice name);
 struct address *route_find_address(const struct route_table *table, struct slice address);
 struct topic *route_find_topic(const struct route_table *table, struct slice name);
+
+bool route_text_valid(struct slice text);
+/* The table must have room for it. */
+struct broker *route_take_broker(struct route_table *table, struct slice name);
+struct entry *route_find_entry(const struct topic *topic, const struct broker *broker);
+void route_drop_entries(struct route_table *table, struct broker *broker);
+/* Replaces a broker's entries. Errors: as route_table_register(). */
+WARN_UNUSED enum status route_replace_topics(struct route_table *table, struct broker *broker,
+                                             const struct topic_table *topics);
+/* Replaces an owned copy; `address` may be NULL. */
+void route_copy_address(struct address **copy, const struct address *address);
+
+/* Also drops the entries of a broker that has no address and is not kept. */
+void route_set_standing(struct route_table *table, struct broker *broker, enum standing standing);
+/* Call for each accepted registration, before its topics are merged. */
+void route_absence_register(struct route_table *table, struct broker *broker,
+                            const struct registration *registration, uint64_t now_ms);
+/* Whether searches have found none of its replicas for long enough. */
+bool route_is_gone(const struct broker *broker);
+bool route_is_ordered(const struct topic *topic);
 
 void route_floating_register(struct route_table *table, struct address *holder,
                              const struct registration *registration, uint64_t now_ms);

@@ -1,7 +1,6 @@
 /* Makes route requests wait while broker groups come and go, as after this nameserver has restarted
- * or stood still. A client whose route lacks a group sends its ordering keys to other queues until
- * its next poll, and one whose route lacks a floating address is unprotected for as long. Loop
- * thread only. */
+ * or stood still. That spares clients a refusal (route_refusal.h), and a route without its floating
+ * address, which leaves them unprotected until their next poll. Loop thread only. */
 #ifndef NAMESERVER_ROUTE_WAIT_H
 #define NAMESERVER_ROUTE_WAIT_H
 

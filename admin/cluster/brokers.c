@@ -346,6 +346,7 @@ enum cli_exit route_read(struct cli *cli, const char *topic, struct route *route
     command_init_request(&request, REQUEST_GET_ROUTEINFO_BY_TOPIC, 1);
     command_add(&request, "topic", slice_text(topic));
     command_add(&request, "acceptStandardJsonOnly", slice_text("true"));
+    command_add(&request, FIELD_REGISTERED, slice_text("true"));
     enum cli_exit code = call_nameserver(cli, &request, &reply);
     *routed = code == CLI_OK && reply.command.code != RESPONSE_TOPIC_NOT_EXIST;
     if (*routed && reply.command.code != RESPONSE_SUCCESS) {

@@ -66,6 +66,9 @@ static enum knowledge knowledge_of(const struct command *response)
     if (!command_find(response, FIELD_DOUBT, &doubt)) {
         return KNOWS_LEADERS;
     }
+    if (slice_equals_text(doubt, DOUBT_PARTIAL)) {
+        return KNOWS_PART;
+    }
     return slice_equals_text(doubt, DOUBT_EMPTY) ? KNOWS_NOTHING : KNOWS_REPLICAS;
 }
 

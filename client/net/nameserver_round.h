@@ -10,7 +10,7 @@
 
 struct routes;
 
-enum knowledge { KNOWS_UNHEARD, KNOWS_NOTHING, KNOWS_REPLICAS, KNOWS_LEADERS };
+enum knowledge { KNOWS_UNHEARD, KNOWS_NOTHING, KNOWS_PART, KNOWS_REPLICAS, KNOWS_LEADERS };
 
 /* One request's progress through the nameservers. A zeroed round has not begun. */
 struct nameserver_round {

@@ -139,6 +139,8 @@ static void on_answer(void *context, enum status status, const struct command *r
         finish(route, status);
     } else if (response->code == RESPONSE_SUCCESS) {
         finish(route, learn(route, response->body));
+    } else if (response->code == RESPONSE_SYSTEM_BUSY) {
+        finish(route, STATUS_BUSY);
     } else {
         finish(route,
                response->code == RESPONSE_TOPIC_NOT_EXIST ? STATUS_TOPIC_UNKNOWN : STATUS_INTERNAL);

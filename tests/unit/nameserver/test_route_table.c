@@ -62,26 +62,6 @@ static bool contains(struct slice text, const char *part)
     return memmem(text.data, text.size, part, strlen(part)) != NULL;
 }
 
-static void groups_that_fell_silent_together_lapse_together(void **state)
-{
-    (void)state;
-    static const char *const names[] = {"a", "b", "c"};
-    static const uint64_t times_ms[] = {0, 10000, 20000};
-    struct route_table *table = route_table_new();
-    for (size_t i = 0; i < 3; i++) {
-        struct registration registration = of(names[i], names[i], 0, 1);
-        registration.lease_ms = 40000;
-        registration.cluster_groups = 3;
-        assert_int_equal(route_table_register(table, &registration, times_ms[i]), STATUS_OK);
-    }
-    route_table_expire(table, 39999);
-    assert_int_equal(route_table_broker_count(table), 3);
-    route_table_expire(table, 40000);
-    assert_master(table, "b", NULL);
-    assert_master(table, "c", "c");
-    route_table_free(table);
-}
-
 static void a_route_lists_brokers_by_name_and_addresses_by_id(void **state)
 {
     (void)state;
@@ -858,7 +838,6 @@ int main(void)
         cmocka_unit_test(a_holder_that_froze_in_a_planned_move_spares_its_successors_offer),
         cmocka_unit_test(a_nameserver_that_is_cut_off_with_the_holder_keeps_the_address),
         cmocka_unit_test(a_floating_address_briefly_outlasts_a_holder_that_vanished),
-        cmocka_unit_test(groups_that_fell_silent_together_lapse_together),
         cmocka_unit_test(a_route_lists_brokers_by_name_and_addresses_by_id),
         cmocka_unit_test(changes_are_merged_only_into_the_version_that_they_continue),
         cmocka_unit_test(a_route_that_was_deleted_by_hand_returns_with_all_topics),

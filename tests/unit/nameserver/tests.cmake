@@ -1,4 +1,5 @@
 raftmq_unit_test(nameserver/route_table LINK raftmq_nameserver)
+raftmq_unit_test(nameserver/route_absence LINK raftmq_nameserver)
 raftmq_unit_test(nameserver/kv_config LINK raftmq_nameserver)
 raftmq_unit_test(nameserver/nameserver LINK raftmq_nameserver SOURCES ${CMAKE_SOURCE_DIR}/tests/support/sync_call.c)
 raftmq_unit_test(nameserver/work LINK raftmq_nameserver

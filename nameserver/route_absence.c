@@ -1,0 +1,260 @@
+#include "nameserver/route_absence.h"
+
+#include "common/base/min_max.h"
+#include "common/base/settings/config_syntax.h"
+#include "nameserver/route_table_internal.h"
+
+enum { FIRST_SEARCH_MS = 500 /* Time for an election, or for a leader to connect again. */ };
+
+static bool is_unsure(enum standing standing)
+{
+    return standing == GROUP_AWAITED || standing == GROUP_DOUBTED;
+}
+
+void route_set_standing(struct route_table *table, struct broker *broker, enum standing standing)
+{
+    table->unsure_count += (size_t)is_unsure(standing) - is_unsure(broker->standing);
+    table->group_changes += standing == GROUP_AWAITED && broker->standing != GROUP_AWAITED;
+    broker->standing = standing;
+    if (standing <= GROUP_PLAIN && broker->address_count == 0) {
+        route_drop_entries(table, broker);
+        route_copy_address(&broker->last, NULL);
+    }
+}
+
+bool route_is_gone(const struct broker *broker)
+{
+    return broker->search.missed_ms >= GONE_MS;
+}
+
+bool route_is_ordered(const struct topic *topic)
+{
+    bool ordered = false;
+    LIST_FOREACH(at, &topic->entries)
+    {
+        ordered |= CONTAINER_OF(at, struct entry, in_topic)->ordered;
+    }
+    return ordered;
+}
+
+static void set_missed(struct route_table *table, struct broker *broker, uint64_t missed_ms)
+{
+    table->generation += route_is_gone(broker) != (missed_ms >= GONE_MS);
+    broker->search.missed_ms = missed_ms;
+}
+
+static void take_roster(struct route_table *table, const struct registration *leader,
+                        enum standing newcomer, uint64_t now_ms)
+{
+    struct slice rest = leader->roster;
+    struct slice name;
+    for (size_t i = 0; i < BROKERS_MAX && config_next_item(&rest, ';', &name); i++) {
+        struct broker *broker = route_find_broker(table, name);
+        if (broker == NULL && route_text_valid(name) && table->brokers.count < BROKERS_MAX) {
+            broker = route_take_broker(table, name);
+            (void)name_set(&broker->cluster, leader->cluster); // Its size was checked.
+        }
+        if (broker != NULL) {
+            broker->named_until_ms = now_ms + BROKER_MEMORY_MS;
+            route_set_standing(table, broker,
+                               broker->standing == GROUP_UNKNOWN ? newcomer : broker->standing);
+        }
+    }
+}
+
+void route_absence_register(struct route_table *table, struct broker *broker,
+                            const struct registration *registration, uint64_t now_ms)
+{
+    bool keeps = registration->replicas.size > 0;
+    if (keeps) {
+        buf_clear(&broker->replicas);
+        buf_put_slice(&broker->replicas, registration->replicas);
+    }
+    if (registration->id != 0) {
+        if (keeps && broker->standing == GROUP_UNKNOWN) {
+            route_set_standing(table, broker, GROUP_AWAITED);
+        }
+        return;
+    }
+    // A group that joins a cluster which the table knows is in no route yet, so none waits for it.
+    enum standing newcomer = broker->standing == GROUP_KEPT ? GROUP_KEPT : GROUP_AWAITED;
+    route_set_standing(table, broker, keeps ? GROUP_KEPT : GROUP_PLAIN);
+    set_missed(table, broker, 0);
+    broker->search = (struct search){0};
+    take_roster(table, registration, newcomer, now_ms);
+}
+
+void route_table_leave(struct route_table *table, struct slice name)
+{
+    struct broker *broker = route_find_broker(table, name);
+    if (broker != NULL) {
+        route_set_standing(table, broker, GROUP_PLAIN);
+    }
+}
+
+/* --- Searches --------------------------------------------------------------------------------- */
+
+/* Whether it has missed at most one registration. */
+static bool is_punctual(const struct address *address, uint64_t now_ms)
+{
+    return now_ms + (address->lease_ms / 2) < address->expires_ms;
+}
+
+static bool is_led(const struct broker *broker, uint64_t now_ms)
+{
+    const struct address *first = CONTAINER_OF(broker->addresses.next, struct address, in_broker);
+    return broker->address_count > 0 && first->id == 0 && is_punctual(first, now_ms);
+}
+
+/* Scouts take turns, so that no single one's blind spot decides. Those of the group's own cluster
+ * come first. NULL if there is none. */
+static const struct address *choose_scout(struct route_table *table, const struct broker *wanted,
+                                          uint64_t now_ms)
+{
+    const struct address *chosen = NULL;
+    uint64_t best = 0;
+    table->scout_turn++;
+    MAP_FOREACH(node, &table->addresses)
+    {
+        const struct address *address = CONTAINER_OF(node, struct address, node);
+        const uint64_t draw[] = {address->owner, table->scout_turn};
+        uint64_t near =
+            slice_equals(name_slice(&address->broker->cluster), name_slice(&wanted->cluster));
+        uint64_t rank = near << 63 | map_hash(slice_of(draw, sizeof draw)) >> 1;
+        if (address->scouts && !address->cut_off && is_punctual(address, now_ms) && rank >= best) {
+            chosen = address;
+            best = rank;
+        }
+    }
+    return chosen;
+}
+
+static bool has_leader(const struct route_table *table, uint64_t now_ms)
+{
+    bool found = false;
+    MAP_FOREACH(node, &table->brokers)
+    {
+        found |= is_led(CONTAINER_OF(node, struct broker, node), now_ms);
+    }
+    return found;
+}
+
+bool route_table_search(struct route_table *table, uint64_t now_ms,
+                        bool (*begin)(void *context, const struct wanted_group *wanted),
+                        void *context)
+{
+    bool any = false;
+    MAP_FOREACH(node, &table->brokers)
+    {
+        struct broker *broker = CONTAINER_OF(node, struct broker, node);
+        struct search *search = &broker->search;
+        if (broker->standing <= GROUP_PLAIN || is_led(broker, now_ms)) {
+            continue;
+        }
+        any = true;
+        if (search->state == SEARCH_NONE) {
+            search->state = SEARCH_RESTING;
+            search->due_ms = now_ms + FIRST_SEARCH_MS;
+        }
+        if (search->state != SEARCH_RESTING || now_ms < search->due_ms) {
+            continue;
+        }
+        search->due_ms = now_ms + SEARCH_PERIOD_MS;
+        const struct address *scout = choose_scout(table, broker, now_ms);
+        const struct wanted_group wanted = {name_slice(&broker->cluster), name_slice(&broker->name),
+                                            buf_slice(&broker->replicas), broker->topics,
+                                            scout == NULL ? 0 : scout->owner};
+        if (scout != NULL && begin(context, &wanted)) {
+            search->state = SEARCH_UNDER_WAY;
+        } else if (scout == NULL && has_leader(table, now_ms)) {
+            // Only brokers that cannot search are left, such as Apache's. They get the producers.
+            set_missed(table, broker, search->missed_ms + SEARCH_PERIOD_MS);
+        }
+    }
+    return any;
+}
+
+static void take_replica(struct route_table *table, struct broker *broker, enum sighting sighting,
+                         const struct registration *replica)
+{
+    struct address last = {.broker = broker};
+    if (!route_text_valid(replica->address) || !name_set(&last.text, replica->address) ||
+        (sighting == SIGHTING_NEWER &&
+         route_replace_topics(table, broker, &replica->topics) != STATUS_OK)) {
+        return;
+    }
+    if (route_text_valid(replica->stable_address)) {
+        (void)name_set(&last.stable, replica->stable_address);
+    }
+    if (route_text_valid(replica->external_address)) {
+        (void)name_set(&last.external, replica->external_address);
+    }
+    route_copy_address(&broker->last, &last);
+    table->generation += broker->address_count == 0;
+    bool doubted = replica->cut_off && broker->standing != GROUP_KEPT;
+    route_set_standing(table, broker, doubted ? GROUP_DOUBTED : GROUP_KEPT);
+}
+
+bool route_table_found(struct route_table *table, struct slice name, enum sighting sighting,
+                       const struct registration *replica, uint64_t now_ms)
+{
+    struct broker *broker = route_find_broker(table, name);
+    if (broker == NULL || broker->search.state != SEARCH_UNDER_WAY) {
+        return false; // Its leader has registered meanwhile.
+    }
+    struct search *search = &broker->search;
+    search->state = SEARCH_RESTING;
+    if (sighting == SIGHTING_NO_ANSWER || broker->standing <= GROUP_PLAIN) {
+        return false;
+    }
+    bool was_gone = route_is_gone(broker);
+    // However long one search takes, it does not decide alone.
+    uint64_t took_ms = u64_max(now_ms, search->due_ms) - (search->due_ms - SEARCH_PERIOD_MS);
+    set_missed(table, broker,
+               sighting == SIGHTING_MISSED ? search->missed_ms + u64_min(took_ms, GONE_MS / 2) : 0);
+    if (sighting == SIGHTING_LEFT) {
+        route_set_standing(table, broker, GROUP_PLAIN);
+    } else if (sighting >= SIGHTING_SAME) {
+        take_replica(table, broker, sighting, replica);
+    }
+    return !was_gone && route_is_gone(broker);
+}
+
+/* --- Routes that may be partial --------------------------------------------------------------- */
+
+static bool is_in_cluster(const struct topic *topic, const struct name *cluster)
+{
+    bool found = false;
+    LIST_FOREACH(at, &topic->entries)
+    {
+        const struct broker *holder = CONTAINER_OF(at, struct entry, in_topic)->broker;
+        found |= slice_equals(name_slice(&holder->cluster), name_slice(cluster));
+    }
+    return found;
+}
+
+static bool may_lack(const struct topic *topic, const struct broker *broker)
+{
+    bool awaited = broker->standing == GROUP_AWAITED && !route_is_gone(broker);
+    if (topic == NULL) {
+        return awaited;
+    }
+    return is_in_cluster(topic, &broker->cluster) &&
+           (awaited || (route_is_ordered(topic) && route_find_entry(topic, broker) == NULL));
+}
+
+const char *route_table_missing(const struct route_table *table, struct slice name)
+{
+    if (table->unsure_count == 0) {
+        return NULL;
+    }
+    const struct topic *topic = route_find_topic(table, name);
+    MAP_FOREACH(node, &table->brokers)
+    {
+        const struct broker *broker = CONTAINER_OF(node, struct broker, node);
+        if (is_unsure(broker->standing) && may_lack(topic, broker)) {
+            return broker->name.text;
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,294 @@
+/* What routes show of broker groups that the nameserver does not hear. Time is a number here. */
+#include "tests/support/test.h"
+
+#include "nameserver/route_absence.h"
+
+#define S(text) slice_text(text)
+#define NAME(text)                                                                                 \
+    {                                                                                              \
+        (const uint8_t *)(text), sizeof(text) - 1                                                  \
+    }
+
+enum { LEASE_MS = 40000, TICK_MS = 250 };
+
+static const struct text_pair fifo = {NAME("message.type"), NAME("FIFO")};
+static const struct topic_config topics[] = {
+    {.name = NAME("Plain"), .write_queues = 2, .perm = 6},
+    {.name = NAME("Ordered"), .write_queues = 2, .perm = 6, .order = true},
+    {.name = NAME("Fifo"), .write_queues = 2, .perm = 6, .attribute_count = 1, .attributes = &fifo},
+};
+
+static struct route_table *table;
+static uint64_t now_ms;
+static struct name wanted;
+
+static int set_up(void **state)
+{
+    (void)state;
+    table = route_table_new();
+    now_ms = 1;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    route_table_free(table);
+    return 0;
+}
+
+/* A group's name is also its address, and its first letter the connection. */
+static struct registration leader(const char *group)
+{
+    return (struct registration){.cluster = S("C"),
+                                 .broker = S(group),
+                                 .address = S(group),
+                                 .ha_address = S(group),
+                                 .replicas = S(group),
+                                 .roster = S("a;b;"),
+                                 .lease_ms = LEASE_MS,
+                                 .owner = (uint64_t)group[0],
+                                 .topics = {{1, 1, 1}, 3, topics}};
+}
+
+static void enter(struct registration registration)
+{
+    assert_int_equal(route_table_register(table, &registration, now_ms), STATUS_OK);
+}
+
+static bool on_search(void *context, const struct wanted_group *group)
+{
+    (void)context;
+    return name_set(&wanted, group->broker);
+}
+
+/* Time passes in which `alive` registers, if it is not NULL, and every search ends alike. */
+static void pass(uint64_t ms, const struct registration *alive, enum sighting sighting,
+                 struct registration replica)
+{
+    for (uint64_t end_ms = now_ms + ms; now_ms < end_ms; now_ms += TICK_MS) {
+        if (alive != NULL) {
+            enter(*alive);
+        }
+        route_table_expire(table, now_ms);
+        wanted.size = 0;
+        route_table_search(table, now_ms, on_search, NULL);
+        route_table_found(table, name_slice(&wanted), sighting, &replica, now_ms);
+    }
+}
+
+static void a_finds(uint64_t ms, enum sighting sighting)
+{
+    const struct registration a = leader("a");
+    pass(ms, &a, sighting, leader("b"));
+}
+
+/* The masters in a topic's route, in a row. "?" if it is withheld. */
+static const char *masters(const char *topic)
+{
+    static char text[32];
+    struct slice encoded;
+    struct body body = {0};
+    struct topic_route route = {0};
+    if (route_table_missing(table, S(topic)) != NULL) {
+        return "?";
+    }
+    if (route_table_route(table, VIEW_STABLE, S(topic), (struct slice){0}, &encoded)) {
+        assert_int_equal(topic_route_decode(encoded, &body, &route), STATUS_OK);
+    }
+    size_t size = 0;
+    for (size_t i = 0; i < route.broker_count; i++) {
+        assert_int_equal(route.brokers[i].addresses[0].id, 0);
+        text[size++] = (char)route.brokers[i].addresses[0].address.data[0];
+    }
+    text[size] = '\0';
+    body_close(&body);
+    return text;
+}
+
+static void b_falls_silent(void)
+{
+    enter(leader("a"));
+    enter(leader("b"));
+    route_table_disconnect(table, 'b');
+}
+
+static void a_nameserver_that_is_cut_off_keeps_all_queues(void **state)
+{
+    (void)state;
+    struct registration beside = leader("a");
+    enter(leader("a"));
+    enter(leader("b"));
+    beside.address = beside.ha_address = S("x");
+    beside.id = 2;
+    beside.cut_off = true;
+    pass(2 * BROKER_MEMORY_MS, &beside, SIGHTING_MISSED, leader("b"));
+    assert_string_equal(masters("Plain"), "ab");
+    assert_int_equal(route_table_broker_count(table), 1);
+}
+
+static void a_group_that_is_gone_leaves_only_unordered_topics(void **state)
+{
+    (void)state;
+    b_falls_silent();
+    a_finds(GONE_MS - SEARCH_PERIOD_MS, SIGHTING_MISSED);
+    a_finds(SEARCH_PERIOD_MS, SIGHTING_BUSY);
+    a_finds(GONE_MS - SEARCH_PERIOD_MS, SIGHTING_MISSED);
+    a_finds(10 * GONE_MS, SIGHTING_NO_ANSWER);
+    assert_string_equal(masters("Plain"), "ab");
+    a_finds(2 * BROKER_MEMORY_MS, SIGHTING_MISSED);
+    assert_string_equal(masters("Plain"), "a");
+    assert_string_equal(masters("Ordered"), "ab");
+    assert_string_equal(masters("Fifo"), "ab");
+    a_finds(SEARCH_PERIOD_MS, SIGHTING_SAME);
+    assert_string_equal(masters("Plain"), "ab");
+}
+
+static void a_command_takes_out_ordered_queues_too(void **state)
+{
+    (void)state;
+    b_falls_silent();
+    a_finds(SEARCH_PERIOD_MS, SIGHTING_LEFT);
+    assert_string_equal(masters("Ordered"), "a");
+    b_falls_silent();
+    route_table_leave(table, S("b"));
+    a_finds(SEARCH_PERIOD_MS, SIGHTING_NEWER); // A roster that still names it brings nothing back.
+    assert_string_equal(masters("Ordered"), "a");
+}
+
+static void a_new_nameserver_withholds_what_may_be_partial(void **state)
+{
+    (void)state;
+    a_finds(10 * GONE_MS, SIGHTING_BUSY);
+    assert_string_equal(masters("Plain"), "?");
+    assert_string_equal(masters("Unknown"), "?");
+    a_finds(GONE_MS + SEARCH_PERIOD_MS, SIGHTING_MISSED);
+    assert_string_equal(masters("Plain"), "a");
+    assert_string_equal(masters("Unknown"), "");
+    assert_string_equal(masters("Ordered"), "?");
+    a_finds(SEARCH_PERIOD_MS, SIGHTING_NEWER);
+    assert_string_equal(masters("Plain"), "ab");
+    assert_string_equal(masters("Ordered"), "ab");
+}
+
+static void a_replica_without_a_leader_may_lack_an_ordered_topic(void **state)
+{
+    (void)state;
+    const struct registration a = leader("a");
+    struct registration survivor = leader("b");
+    survivor.cut_off = true;
+    survivor.topics.count = 2;
+    pass(SEARCH_PERIOD_MS, &a, SIGHTING_NEWER, survivor);
+    assert_string_equal(masters("Ordered"), "ab");
+    assert_string_equal(masters("Fifo"), "?");
+    a_finds(SEARCH_PERIOD_MS, SIGHTING_SAME);
+    assert_string_equal(masters("Fifo"), "a");
+}
+
+static void a_group_that_joins_holds_up_no_route(void **state)
+{
+    (void)state;
+    struct registration a = leader("a");
+    a.roster = S("a;");
+    enter(a);
+    enter(leader("a"));
+    assert_string_equal(masters("Ordered"), "a");
+    a_finds(SEARCH_PERIOD_MS, SIGHTING_NEWER);
+    assert_string_equal(masters("Ordered"), "ab");
+}
+
+static void another_cluster_holds_up_no_route(void **state)
+{
+    (void)state;
+    struct registration follower = leader("x");
+    enter(leader("a"));
+    enter(leader("b"));
+    follower.cluster = S("Other");
+    follower.id = 2;
+    enter(follower);
+    assert_string_equal(masters("Ordered"), "ab");
+}
+
+static void a_wiped_group_brings_no_old_topics(void **state)
+{
+    (void)state;
+    struct registration wiped = leader("b");
+    b_falls_silent();
+    wiped.topics = (struct topic_table){{1, 2, 0}, 2, topics};
+    enter(wiped);
+    assert_string_equal(masters("Fifo"), "a");
+}
+
+static void a_group_whose_address_another_has_taken_leaves(void **state)
+{
+    (void)state;
+    struct registration renamed = leader("c");
+    b_falls_silent();
+    renamed.address = S("b");
+    renamed.topics.count = 0;
+    enter(renamed);
+    assert_string_equal(masters("Ordered"), "a");
+}
+
+static void apache_brokers_go_at_once_and_outlive_a_dead_cluster(void **state)
+{
+    (void)state;
+    struct registration apache = leader("x");
+    apache.replicas = apache.roster = apache.ha_address = (struct slice){0};
+    b_falls_silent();
+    enter(apache);
+    route_table_disconnect(table, 'x');
+    assert_string_equal(masters("Ordered"), "ab");
+    route_table_disconnect(table, 'a');
+    pass(2 * GONE_MS, &apache, SIGHTING_NO_ANSWER, apache);
+    assert_string_equal(masters("Plain"), "x");
+}
+
+static void lists_for_tools_and_gateways_differ(void **state)
+{
+    (void)state;
+    struct buf out = {0};
+    b_falls_silent();
+    route_table_clusters(table, VIEW_DIRECT, &out);
+    assert_true(route_table_registered_route(table, VIEW_DIRECT, S("Plain"), S(""), &out));
+    assert_null(strstr(buf_text(&out), "\"b\""));
+    route_table_kept(table, VIEW_DIRECT, &out);
+    assert_non_null(strstr(buf_text(&out), "{\"0\":\"b\"}"));
+    buf_close(&out);
+}
+
+static void a_silent_group_keeps_its_stable_and_external_addresses(void **state)
+{
+    (void)state;
+    struct registration b = leader("b");
+    struct slice encoded;
+    b.stable_address = S("stable:1");
+    b.external_address = S("external:1");
+    enter(leader("a"));
+    enter(b);
+    route_table_disconnect(table, 'b');
+    assert_string_equal(masters("Plain"), "as");
+    assert_true(route_table_route(table, VIEW_EXTERNAL, S("Plain"), S(""), &encoded));
+    assert_non_null(memmem(encoded.data, encoded.size, "\"0\":\"external:1\"", 16));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_nameserver_that_is_cut_off_keeps_all_queues),
+        TEST(a_group_that_is_gone_leaves_only_unordered_topics),
+        TEST(a_command_takes_out_ordered_queues_too),
+        TEST(a_new_nameserver_withholds_what_may_be_partial),
+        TEST(a_replica_without_a_leader_may_lack_an_ordered_topic),
+        TEST(a_group_that_joins_holds_up_no_route),
+        TEST(another_cluster_holds_up_no_route),
+        TEST(a_wiped_group_brings_no_old_topics),
+        TEST(a_group_whose_address_another_has_taken_leaves),
+        TEST(apache_brokers_go_at_once_and_outlive_a_dead_cluster),
+        TEST(lists_for_tools_and_gateways_differ),
+        TEST(a_silent_group_keeps_its_stable_and_external_addresses),
+    };
+    return cmocka_run_group_tests_name("route_absence", tests, NULL, NULL);
+}
