@@ -15,6 +15,7 @@
     seeds.py settling BINARY [--count N] [--first N]   elections stop under constant faults
     seeds.py resets BINARY [--count N] [--first N]     offset resets under hung consumers
     seeds.py unlogged BINARY [--count N] [--first N]   soft offsets and lock renewals
+    seeds.py routes BINARY [--count N] [--first N]     nameservers that lose sight of groups
     seeds.py stops BINARY [--count N] [--first N]      orderly stops under one-way requests
     seeds.py correct BINARY [--count N] [--first N]  applications that make no mistake
     seeds.py history BINARY [--count N] [--first N]  retention by topic, purges and tiering
@@ -269,6 +270,10 @@ def names(options):
     return run_kind(options, ["--names"], 12, LEAST_OF_NAMES)
 
 
+def routes(options):
+    return run_kind(options, ["--routes"], 7, ["routes judged", "episodes of unheard groups"])
+
+
 def resets(options):
     return run_kind(options, ["--resets"], 20, ["commits from before a reset"])
 
@@ -364,7 +369,7 @@ def main():
              "operations": operations, "large": large,
              "mirror": mirror, "archive": archive, "history": history, "lineages": lineages,
              "names": names, "settling": settling, "unlogged": unlogged, "stops": stops,
-             "resets": resets, "unfinished": unfinished,
+             "resets": resets, "routes": routes, "unfinished": unfinished,
              "correct": correct, "long": long_run}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)

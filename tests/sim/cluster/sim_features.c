@@ -61,6 +61,7 @@ static const struct {
     {SIM_WITH(SETTLING), ~SIM_WITH(SETTLING), "its script has one fault, and needs level 6"},
     {SIM_WITH(UNLOGGED), ~SIM_WITH(UNLOGGED), "its script times its faults, and needs level 6"},
     {SIM_WITH(STOPS), ~SIM_WITH(STOPS), "its script needs a healthy majority"},
+    {SIM_WITH(ROUTES), ~SIM_WITH(ROUTES), "its script decides which nodes and links work"},
 };
 
 const char *sim_feature_option(enum sim_feature feature)

@@ -35,6 +35,7 @@
     X(UNLOGGED, "--unlogged", 0)                                                                   \
     X(STOPS, "--stops", 0)                                                                         \
     X(UNFINISHED, "--unfinished", 0)                                                               \
+    X(ROUTES, "--routes", 0)                                                                       \
     X(SPARING, "--sparing", 50)
 
 enum sim_feature {

@@ -11,6 +11,7 @@
  *               [--settling]           elections stop under a constant fault
  *               [--resets]             offsets are reset under hung consumers
  *               [--unlogged]           soft offsets and lock renewals meet changes of leader
+ *               [--routes]             nameservers that lose sight of broker groups
  *               [--stops]              orderly stops under one-way requests
  *               [--history]            topics have their own retention, and are purged
  *               [--unfinished]         consumers are away for longer than the retention
@@ -133,6 +134,8 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("rewinds behind a former leader", r->unlogged.rewinds)                                       \
     X("elections under constant faults", r->settling_elections)                                    \
     X("commits read during stops", r->commits_during_stops)                                        \
+    X("routes judged", r->routes_judged)                                                           \
+    X("episodes of unheard groups", r->route_episodes)                                             \
     X("deferred deletions", r->names.deletions)                                                    \
     X("deferred creations", r->names.creations)                                                    \
     X("sends before a late deletion", r->names.unaware)                                            \

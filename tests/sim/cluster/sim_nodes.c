@@ -6,6 +6,7 @@
 #include "nameserver/nameserver.h"
 #include "nameserver/settings.h"
 #include "tests/sim/cluster/sim_correct.h"
+#include "tests/sim/cluster/sim_keys.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_tenants.h"
 #include "tests/sim/cluster/sim_unlogged.h"
@@ -615,6 +616,7 @@ static void on_server_death(void *context, enum sim_death death)
     struct server *server = context;
     (void)death;
     cluster.deaths.of_nameservers++;
+    sim_keys_on_death((size_t)(server - cluster.servers));
     if (!cluster.closing) {
         sim_event_set(&server->restart, sim_now_us() + sim_draw(SIM_FAULT, 2 * SIM_SECOND));
     }

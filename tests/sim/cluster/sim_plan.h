@@ -70,6 +70,7 @@ struct sim_plan {
     bool settling;        /* The history is that of sim_settling.h. */
     bool resets;          /* Or that of sim_resets.h. */
     bool unlogged;        /* Or that of sim_unlogged.h. */
+    bool routes;          /* With `names`: that of sim_routes.h instead. */
     bool stops;           /* Or that of sim_stops.h. */
     bool archive;         /* The nodes have one, in the store of sim_objects.h. */
     bool history;         /* Topics change their retention, and are purged. */

@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/sim_correct.h"
 #include "tests/sim/cluster/sim_faults.h"
 #include "tests/sim/cluster/sim_forward.h"
+#include "tests/sim/cluster/sim_keys.h"
 #include "tests/sim/cluster/sim_levels.h"
 #include "tests/sim/cluster/sim_members.h"
 #include "tests/sim/cluster/sim_operator.h"
@@ -15,6 +16,7 @@
 #include "tests/sim/cluster/sim_policy.h"
 #include "tests/sim/cluster/sim_progress.h"
 #include "tests/sim/cluster/sim_resets.h"
+#include "tests/sim/cluster/sim_routes.h"
 #include "tests/sim/cluster/sim_settling.h"
 #include "tests/sim/cluster/sim_sparing.h"
 #include "tests/sim/cluster/sim_stops.h"
@@ -236,7 +238,9 @@ static void run_clients(const struct sim_plan *plan, struct sim_result *result)
 
 static void run_history(const struct sim_plan *plan, uint64_t seed, struct sim_result *result)
 {
-    if (plan->names) {
+    if (plan->routes) {
+        result->route_episodes = sim_routes_run(seed);
+    } else if (plan->names) {
         result->names = sim_names_run();
         sim_objects_heal();
     } else if (plan->resets) {
@@ -271,6 +275,9 @@ static void draw_plan(struct sim_plan *plan, const struct sim_run_options *optio
     }
     if (features & SIM_WITH(NAMES)) {
         sim_plan_draw_names(plan);
+    }
+    if (features & SIM_WITH(ROUTES)) {
+        sim_routes_draw(plan);
     }
     if (features & SIM_WITH(RESETS)) {
         sim_resets_draw(plan);
@@ -390,6 +397,7 @@ void sim_run(const struct sim_run_options *given, struct sim_result *result)
     sim_members_open(&plan);
     sim_record_open(&plan);
     sim_backup_open(&plan);
+    sim_keys_open(&plan);
     sim_nodes_open(&plan);
     sim_tenants_open(&plan);
     sim_clients_open(&plan);
@@ -399,6 +407,7 @@ void sim_run(const struct sim_run_options *given, struct sim_result *result)
     wait_for(sim_backup_at_rest, plan.scale, REST_MAX_US, "backup");
     sim_backup_audit();
     stop_all(plan.scale);
+    result->routes_judged = sim_keys_close();
     result->backups = sim_backup_close();
     collect(result);
     count_features(&plan, options->features, result);

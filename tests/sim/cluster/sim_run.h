@@ -48,6 +48,8 @@ struct sim_result {
     uint64_t stores_set_aside;
     uint64_t frames_repaired;
     uint64_t stores_fetched; /* Without the log. */
+    uint64_t routes_judged;
+    uint64_t route_episodes;
     uint64_t settling_elections;
     uint64_t stale_commits;
     uint64_t commits_during_stops;
