@@ -428,11 +428,6 @@ bool machine_offset_held(const struct machine *machine, struct slice group, stru
 /* In how many of the topic's read queues the group has an offset. */
 uint32_t machine_offset_count(const struct machine *machine, struct slice group,
                               const struct topic *topic);
-/* All topics for which a group has offsets: calls visit for each (group, topic, queue). */
-void machine_offsets_visit(const struct machine *machine,
-                           void (*visit)(void *context, struct slice group, struct slice topic,
-                                         int32_t queue_id, int64_t offset),
-                           void *context);
 
 /* A lease on a queue; it has run out if until_ms is not above the machine's clock. */
 struct machine_lock {

@@ -180,7 +180,8 @@ struct machine {
     struct list groups_dirty;
 
     struct map offsets;
-    struct map offsets_by_topic; /* topic_lists.h */
+    struct map offsets_by_topic; /* name_lists.h */
+    struct map offsets_by_group;
     struct list offsets_dirty;
     struct list offsets_soft; /* See soft_offsets.h: the rows that are yet to be logged. */
     uint64_t soft_era;

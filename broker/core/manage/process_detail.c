@@ -27,8 +27,6 @@ struct detail {
     struct broker *broker;
     struct json_writer json;
     struct slice name; /* The consumer group or topic that the request is about. */
-    /* The topic or consumer group visited last, to skip the further offsets of the same pair. */
-    struct slice last;
     size_t queues;
     size_t ages;
     /* The user whose rights limit the consumer groups shown; NULL if it may see them all. */
@@ -73,20 +71,10 @@ static void put_age(struct detail *detail, const struct queue *queue, int64_t of
     }
 }
 
-static void put_queues(void *context, struct slice group, struct slice name, int32_t queue_id,
-                       int64_t offset)
+static void put_queues(void *context, struct slice group, const struct topic *topic)
 {
     struct detail *detail = context;
-    (void)queue_id;
-    (void)offset;
-    if (!slice_equals(group, detail->name) || slice_equals(name, detail->last)) {
-        return;
-    }
-    detail->last = name;
-    const struct topic *topic = machine_topic_find(detail->broker->machine, name);
-    if (topic == NULL) {
-        return;
-    }
+    struct slice name = name_slice(&topic->name);
     const struct group_account account = group_account_open(detail->broker, group, topic);
     const struct backlog *backlog =
         backlog_find(detail->broker, &(struct work_owner){WORK_MESSAGES, group, name});
@@ -158,12 +146,10 @@ static void put_members(struct detail *detail)
 
 static void put_figures(struct detail *detail)
 {
-    struct group_topics_index index = {.only = detail->name};
     json_key(&detail->json, "figures");
     json_begin(&detail->json, '{');
-    group_figures_put(detail->broker, &index, detail->name, &detail->json);
+    group_figures_put(detail->broker, detail->name, &detail->json);
     json_end(&detail->json, '}');
-    group_topics_index_close(&index);
     json_key(&detail->json, "lagHistory");
     lag_history_put(&detail->broker->progress_watch->lags, detail->name, &detail->json);
 }
@@ -188,7 +174,7 @@ enum status process_group_detail(struct broker *broker, struct request *request)
     put_figures(&detail);
     json_key(json, "queues");
     json_begin(json, '[');
-    machine_readers_visit(broker->machine, put_queues, &detail);
+    machine_topics_of_group(broker->machine, detail.name, put_queues, &detail);
     json_end(json, ']');
     json_key(json, "members");
     json_begin(json, '[');
@@ -206,24 +192,18 @@ enum status process_group_detail(struct broker *broker, struct request *request)
 
 /* --- A topic ------------------------------------------------------------------------------ */
 
-static void put_consumer(void *context, struct slice group, struct slice name, int32_t queue_id,
-                         int64_t offset)
+static void put_consumer(void *context, struct slice group, const struct topic *topic)
 {
     struct detail *detail = context;
     struct broker *broker = detail->broker;
-    (void)queue_id;
-    (void)offset;
-    if (!slice_equals(name, detail->name) || slice_equals(group, detail->last) ||
-        detail->queues >= QUEUES_MAX || group_has_left(broker, group, name)) {
+    if (detail->queues >= QUEUES_MAX || group_has_left(broker, group, detail->name)) {
         return;
     }
-    detail->last = group;
     if (detail->reader != NULL &&
         !access_allows_group(broker, detail->reader, REQUEST_RAFTMQ_TOPIC_DETAIL, ACL_GET, group)) {
         detail->withheld = true;
         return;
     }
-    const struct topic *topic = machine_topic_find(broker->machine, name);
     const struct group_account account = group_account_open(broker, group, topic);
     json_key_slice(&detail->json, group);
     json_begin(&detail->json, '[');
@@ -255,7 +235,7 @@ enum status process_topic_detail(struct broker *broker, struct request *request)
     summary_put_topic(&detail.json, topic);
     json_key(&detail.json, "consumers");
     json_begin(&detail.json, '{');
-    machine_readers_visit(broker->machine, put_consumer, &detail);
+    machine_groups_of_topic(broker->machine, detail.name, put_consumer, &detail);
     json_end(&detail.json, '}');
     json_member_bool(&detail.json, "truncated", detail.queues >= QUEUES_MAX);
     json_member_bool(&detail.json, "withheld", detail.withheld);

@@ -25,8 +25,6 @@ struct inquiry {
     int64_t offset;
     int64_t position;
     struct slice lite_topic;
-    /* The consumer group visited last, to skip its further offsets in the topic. */
-    struct slice last;
     struct slice groups[LISTED_MAX];
     size_t count;
     bool truncated;
@@ -54,16 +52,10 @@ static void choose(struct inquiry *inquiry, struct slice group)
     }
 }
 
-static void choose_reader(void *context, struct slice group, struct slice topic, int32_t queue_id,
-                          int64_t offset)
+static void choose_reader(void *context, struct slice group, const struct topic *topic)
 {
-    struct inquiry *inquiry = context;
-    (void)queue_id;
-    (void)offset;
-    if (slice_equals(topic, inquiry->topic) && !slice_equals(group, inquiry->last)) {
-        inquiry->last = group;
-        choose(inquiry, group);
-    }
+    (void)topic;
+    choose(context, group);
 }
 
 static bool is_bound(const struct inquiry *inquiry, const struct group *group)
@@ -79,7 +71,7 @@ static bool is_bound(const struct inquiry *inquiry, const struct group *group)
 static void choose_groups(struct inquiry *inquiry)
 {
     struct broker *broker = inquiry->broker;
-    machine_readers_visit(broker->machine, choose_reader, inquiry);
+    machine_groups_of_topic(broker->machine, inquiry->topic, choose_reader, inquiry);
     MAP_FOREACH(node, &broker->channels.consumers)
     {
         const struct client_group *consumers = CONTAINER_OF(node, struct client_group, node);

@@ -24,7 +24,6 @@ struct page {
     struct json_writer json;
     /* The first row of this page, and afterwards of the next. Empty at the list's start and end. */
     struct buf cursor;
-    struct group_topics_index topics;
 };
 
 /* Opens the row's JSON object if the user has any right on the resource. Returns the user's
@@ -94,9 +93,8 @@ static size_t put_group(struct page *page, const struct map_node *node)
     if ((rights & ACL_READ) != 0) {
         json_member_bool(&page->json, "online", consumers != NULL);
     }
-    size_t cost = (rights & ACL_GET) == 0
-                      ? 0
-                      : group_figures_put(page->broker, &page->topics, node->key, &page->json);
+    size_t cost =
+        (rights & ACL_GET) == 0 ? 0 : group_figures_put(page->broker, node->key, &page->json);
     json_end(&page->json, '}');
     return cost + ROW_COST + spec->attributes.size / 8;
 }
@@ -206,7 +204,6 @@ enum status process_summary(struct broker *broker, struct request *request)
                                   : machine_backlog_scan(broker->machine, &page.cursor,
                                                          budget_of(&page), put_lag, &page);
     json_end(&page.json, ']');
-    group_topics_index_close(&page.topics);
     if (store_missed(broker)) {
         // The request will run again, and needs the connection's cursor as it is.
         buf_close(&page.cursor);

@@ -8,6 +8,7 @@
 #include "broker/core/metadata/processors.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/several.h"
+#include "broker/machine/consumers/readers.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/json_text.h"
@@ -110,15 +111,11 @@ static void flush_cloned(struct cloned *cloned)
     cloned->offsets->count = 0;
 }
 
-static void clone_offset(void *context, struct slice group, struct slice topic, int32_t queue_id,
-                         int64_t offset)
+static void clone_offset(struct cloned *cloned, struct slice topic, int32_t queue_id)
 {
-    struct cloned *cloned = context;
-    bool wanted = slice_equals(group, cloned->from) && !topic_is_retry(topic) &&
-                  (cloned->topic.size == 0 || slice_equals(topic, cloned->topic)) &&
-                  (cloned->members == NULL || cloned->members->subscriptions.count == 0 ||
-                   client_group_subscription(cloned->members, topic) != NULL);
-    if (!wanted || cloned->status != STATUS_OK) {
+    int64_t offset;
+    if (cloned->status != STATUS_OK ||
+        !machine_offset_find(cloned->broker->machine, cloned->from, topic, queue_id, &offset)) {
         return; // After a refusal nothing is flushed any more, so there is no room either.
     }
     ASSERT(cloned->offsets->count < OFFSETS_MAX);
@@ -132,6 +129,20 @@ static void clone_offset(void *context, struct slice group, struct slice topic, 
     };
     if (cloned->offsets->count == OFFSETS_MAX) {
         flush_cloned(cloned);
+    }
+}
+
+static void clone_topic(void *context, struct slice group, const struct topic *topic)
+{
+    struct cloned *cloned = context;
+    struct slice name = name_slice(&topic->name);
+    (void)group;
+    bool wanted = !topic_is_retry(name) &&
+                  (cloned->topic.size == 0 || slice_equals(name, cloned->topic)) &&
+                  (cloned->members == NULL || cloned->members->subscriptions.count == 0 ||
+                   client_group_subscription(cloned->members, name) != NULL);
+    for (uint32_t id = 0; wanted && id < topic->queue_count; id++) {
+        clone_offset(cloned, name, (int32_t)id);
     }
 }
 
@@ -163,7 +174,7 @@ enum status process_clone_offsets(struct broker *broker, struct request *request
     cloned.offsets = mem_alloc(sizeof *cloned.offsets);
     cloned.offsets->count = 0;
     several_begin(cloned.several, &request->to, several_answer);
-    machine_offsets_visit(broker->machine, clone_offset, &cloned);
+    machine_topics_of_group(broker->machine, cloned.from, clone_topic, &cloned);
     flush_cloned(&cloned);
     free(cloned.offsets);
     several_proposed(broker, cloned.several, cloned.status);

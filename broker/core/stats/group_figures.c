@@ -18,51 +18,6 @@
 /* Bounds for one consumer group, and the cost of an age, which may need a store read. */
 enum { TOPICS_SHOWN_MAX = 64, AGES_MAX = 4096, DELIVERIES_MAX = 32768, AGE_COST = 8 };
 
-struct topics_read {
-    struct map_node node; /* By consumer group. */
-    struct buf names;     /* An array of struct slice. */
-};
-
-struct indexing {
-    struct group_topics_index *index;
-    struct slice group; /* With `topic`: the pair visited last. Its offsets come in a row. */
-    struct slice topic;
-};
-
-static void index_offset(void *context, struct slice group, struct slice topic, int32_t queue_id,
-                         int64_t offset)
-{
-    struct indexing *at = context;
-    (void)queue_id;
-    (void)offset;
-    if ((at->index->only.size > 0 && !slice_equals(group, at->index->only)) ||
-        (slice_equals(group, at->group) && slice_equals(topic, at->topic))) {
-        return;
-    }
-    at->group = group;
-    at->topic = topic;
-    struct map_node *node = map_find(&at->index->groups, group);
-    if (node == NULL) {
-        struct topics_read *added = mem_zalloc(sizeof *added);
-        node = &added->node;
-        map_put(&at->index->groups, node, group);
-    }
-    buf_put_slice(&CONTAINER_OF(node, struct topics_read, node)->names,
-                  slice_of(&topic, sizeof topic));
-}
-
-void group_topics_index_close(struct group_topics_index *index)
-{
-    MAP_FOREACH(node, &index->groups)
-    {
-        struct topics_read *topics = CONTAINER_OF(node, struct topics_read, node);
-        map_remove(&index->groups, node);
-        buf_close(&topics->names);
-        free(topics);
-    }
-    map_close(&index->groups);
-}
-
 bool queued_age_ms(struct broker *broker, const struct queue *queue, int64_t offset,
                    int64_t *age_ms)
 {
@@ -145,27 +100,21 @@ static void name_topic(struct figures *sum, struct slice topic)
     }
 }
 
-/* Adds up the topics in which the group has offsets, and names those that it has not subscribed to.
+/* Adds a topic in which the group has offsets, and names it unless the group has subscribed to it.
  */
-static void add_topics(struct figures *sum, const struct topics_read *topics)
+static void add_topic(void *context, struct slice group, const struct topic *topic)
 {
-    struct slice name;
-    for (size_t at = 0; at < topics->names.size; at += sizeof name) {
-        memcpy(&name, topics->names.data + at, sizeof name);
-        const struct topic *topic = machine_topic_find(sum->broker->machine, name);
-        if (topic == NULL) {
-            continue;
-        }
-        const struct group_account account = group_account_open(sum->broker, sum->group, topic);
-        if (account.way == WAY_NONE) {
-            continue;
-        }
-        if (account.members == NULL || client_group_subscription(account.members, name) == NULL) {
-            name_topic(sum, name);
-        }
-        for (int32_t id = 0, count = topic_readable_count(topic); id < count; id++) {
-            add_queue(sum, &account, &topic->queues[id]);
-        }
+    struct figures *sum = context;
+    struct slice name = name_slice(&topic->name);
+    const struct group_account account = group_account_open(sum->broker, group, topic);
+    if (account.way == WAY_NONE) {
+        return;
+    }
+    if (account.members == NULL || client_group_subscription(account.members, name) == NULL) {
+        name_topic(sum, name);
+    }
+    for (int32_t id = 0, count = topic_readable_count(topic); id < count; id++) {
+        add_queue(sum, &account, &topic->queues[id]);
     }
 }
 
@@ -200,16 +149,10 @@ static void add_failures(struct figures *sum)
     sum->totals.dead_letters.value = dead == NULL ? 0 : (double)unresolved_letters(machine, dead);
 }
 
-size_t group_figures_put(struct broker *broker, struct group_topics_index *index,
-                         struct slice group, struct json_writer *json)
+size_t group_figures_put(struct broker *broker, struct slice group, struct json_writer *json)
 {
-    if (!index->filled) {
-        machine_readers_visit(broker->machine, index_offset, &(struct indexing){.index = index});
-        index->filled = true;
-    }
     struct figures sum = {.broker = broker, .group = group, .json = json};
     const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
-    const struct map_node *topics = map_find(&index->groups, group);
     size_t member_count = 0;
     json_key(json, "topics");
     json_begin(json, '[');
@@ -220,9 +163,7 @@ size_t group_figures_put(struct broker *broker, struct group_topics_index *index
             name_topic(&sum, node->key);
         }
     }
-    if (topics != NULL) {
-        add_topics(&sum, CONTAINER_OF(topics, struct topics_read, node));
-    }
+    machine_topics_of_group(broker->machine, group, add_topic, &sum);
     json_end(json, ']');
     sum.totals.members.value = (double)member_count;
     // Consumers that keep their offsets themselves do not say what they have finished.

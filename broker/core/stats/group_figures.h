@@ -8,20 +8,9 @@
 
 struct broker;
 
-/* The topics in which consumer groups have offsets. It is filled at its first use, and borrows from
- * the state machine, so it lives within one request. Valid when zeroed. */
-struct group_topics_index {
-    struct slice only; /* The one consumer group to index; empty for all. */
-    struct map groups;
-    bool filled;
-};
-
-void group_topics_index_close(struct group_topics_index *index);
-
 /* Writes `topics` and the figures of consumer_figures.h as members of an open object. Returns the
  * work done, where looking at a queue counts as 1. */
-size_t group_figures_put(struct broker *broker, struct group_topics_index *index,
-                         struct slice group, struct json_writer *json);
+size_t group_figures_put(struct broker *broker, struct slice group, struct json_writer *json);
 
 /* Gets the age of a retained message. False if its index entry cannot be read now. */
 WARN_UNUSED bool queued_age_ms(struct broker *broker, const struct queue *queue, int64_t offset,

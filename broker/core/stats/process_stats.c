@@ -80,7 +80,7 @@ struct consumed {
     struct broker *broker;
     struct slice group;
     struct slice topic; /* Empty: all. */
-    struct slice last;  /* That was looked at. */
+    bool only_ordered;
     struct consume_stats_entry *entries;
     size_t count;
     size_t capacity;
@@ -118,20 +118,12 @@ static void add_topic(struct consumed *consumed, const struct topic *topic)
     }
 }
 
-/* Offsets of one group in one topic come one after the other: its queues are added once. */
-static void visit_offset(void *context, struct slice group, struct slice topic, int32_t queue_id,
-                         int64_t offset)
+static void add_read_topic(void *context, struct slice group, const struct topic *topic)
 {
     struct consumed *consumed = context;
-    (void)queue_id;
-    (void)offset;
-    if (!slice_equals(group, consumed->group) || slice_equals(topic, consumed->last)) {
-        return;
-    }
-    consumed->last = topic;
-    const struct topic *found = machine_topic_find(consumed->broker->machine, topic);
-    if (found != NULL && !group_has_left(consumed->broker, group, topic)) {
-        add_topic(consumed, found);
+    if ((topic->order || !consumed->only_ordered) &&
+        !group_has_left(consumed->broker, group, name_slice(&topic->name))) {
+        add_topic(consumed, topic);
     }
 }
 
@@ -175,7 +167,7 @@ enum status process_consume_stats(struct broker *broker, struct request *request
             add_topic(&consumed, topic); // Also what the group has yet to begin with.
         }
     } else {
-        machine_readers_visit(broker->machine, visit_offset, &consumed);
+        machine_topics_of_group(broker->machine, consumed.group, add_read_topic, &consumed);
     }
     const struct consume_stats stats = {
         .tps = consumed.per_second,
@@ -193,78 +185,13 @@ struct behind {
     int64_t in_flight;
 };
 
-/* A group and the topics in which it has offsets. */
-struct group_topics {
-    struct map_node node; /* By name. */
-    struct slice group;
-    struct slice *topics;
-    size_t count;
-    size_t capacity;
-};
-
-/* All groups: their offsets are gone through once, not once for each. */
-struct all_topics {
-    struct group_topics *groups;
-    struct map by_name;
-};
-
-static void visit_any(void *context, struct slice group, struct slice topic, int32_t queue_id,
-                      int64_t offset)
-{
-    struct all_topics *all = context;
-    struct map_node *node = map_find(&all->by_name, group);
-    (void)queue_id;
-    (void)offset;
-    if (node == NULL) {
-        return;
-    }
-    struct group_topics *topics = CONTAINER_OF(node, struct group_topics, node);
-    if (topics->count > 0 && slice_equals(topics->topics[topics->count - 1], topic)) {
-        return; // Offsets of one group in one topic come one after the other.
-    }
-    if (topics->count == topics->capacity) {
-        topics->capacity = topics->capacity == 0 ? 4 : topics->capacity * 2;
-        topics->topics = mem_realloc(topics->topics, topics->capacity * sizeof *topics->topics);
-    }
-    topics->topics[topics->count++] = topic;
-}
-
-static void all_topics_open(struct broker *broker, struct all_topics *all)
-{
-    const struct map *groups = machine_groups(broker->machine);
-    struct group_topics *next = mem_zalloc((groups->count + 1) * sizeof *next);
-    *all = (struct all_topics){.groups = next};
-    MAP_FOREACH(node, groups)
-    {
-        next->group = CONTAINER_OF(node, struct group, node)->config.name;
-        map_put(&all->by_name, &next->node, next->group);
-        next++;
-    }
-    machine_readers_visit(broker->machine, visit_any, all);
-}
-
-static void all_topics_close(struct all_topics *all)
-{
-    for (size_t i = 0; i < all->by_name.count; i++) {
-        free(all->groups[i].topics);
-    }
-    map_close(&all->by_name);
-    free(all->groups);
-}
-
 /* The offsets of one group in all its topics, one ConsumeStats for each topic; what it is behind is
  * added. */
-static void put_group_stats(struct broker *broker, struct json_writer *json,
-                            const struct group_topics *topics, bool ordered, struct behind *behind)
+static void put_group_stats(struct broker *broker, struct json_writer *json, struct slice group,
+                            bool ordered, struct behind *behind)
 {
-    struct consumed consumed = {.broker = broker, .group = topics->group};
-    for (size_t i = 0; i < topics->count; i++) {
-        const struct topic *topic = machine_topic_find(broker->machine, topics->topics[i]);
-        if (topic != NULL && (topic->order || !ordered) &&
-            !group_has_left(broker, topics->group, topics->topics[i])) {
-            add_topic(&consumed, topic);
-        }
-    }
+    struct consumed consumed = {.broker = broker, .group = group, .only_ordered = ordered};
+    machine_topics_of_group(broker->machine, group, add_read_topic, &consumed);
     json_begin(json, '[');
     for (size_t at = 0, next; at < consumed.count; at = next) {
         struct slice topic = consumed.entries[at].queue.topic;
@@ -276,7 +203,7 @@ static void put_group_stats(struct broker *broker, struct json_writer *json,
             behind->in_flight += entry->pull_offset - entry->consumer_offset;
         }
         const struct consume_stats stats = {
-            .tps = delivered_per_second(broker, topics->group, topic),
+            .tps = delivered_per_second(broker, group, topic),
             .entries = consumed.entries + at,
             .count = next - at,
         };
@@ -304,15 +231,14 @@ enum status process_all_consume_stats(struct broker *broker, struct request *req
     json_member_text(&json, "brokerAddr", buf_slice(&address));
     json_key(&json, "consumeStatsList");
     json_begin(&json, '[');
-    struct all_topics all;
-    all_topics_open(broker, &all);
-    for (size_t i = 0; i < all.by_name.count; i++) {
+    MAP_FOREACH(node, machine_groups(broker->machine))
+    {
+        struct slice group = CONTAINER_OF(node, struct group, node)->config.name;
         json_begin(&json, '{');
-        json_key_slice(&json, all.groups[i].group);
-        put_group_stats(broker, &json, &all.groups[i], ordered, &behind);
+        json_key_slice(&json, group);
+        put_group_stats(broker, &json, group, ordered, &behind);
         json_end(&json, '}');
     }
-    all_topics_close(&all);
     json_end(&json, ']');
     json_member_int(&json, "totalDiff", behind.all);
     json_member_int(&json, "totalInflightDiff", behind.in_flight);
@@ -322,6 +248,7 @@ enum status process_all_consume_stats(struct broker *broker, struct request *req
 }
 
 struct consumers {
+    const struct channels *channels;
     struct slice topic;
     struct slice *groups;
     size_t count;
@@ -330,11 +257,6 @@ struct consumers {
 
 static void add_group(struct consumers *consumers, struct slice group)
 {
-    for (size_t i = 0; i < consumers->count; i++) {
-        if (slice_equals(consumers->groups[i], group)) {
-            return;
-        }
-    }
     if (consumers->count == consumers->capacity) {
         consumers->capacity = consumers->capacity == 0 ? 16 : consumers->capacity * 2;
         consumers->groups =
@@ -343,20 +265,20 @@ static void add_group(struct consumers *consumers, struct slice group)
     consumers->groups[consumers->count++] = group;
 }
 
-static void visit_consumer(void *context, struct slice group, struct slice topic, int32_t queue_id,
-                           int64_t offset)
+/* Those that subscribe are listed already. */
+static void add_reader(void *context, struct slice group, const struct topic *topic)
 {
     struct consumers *consumers = context;
-    (void)queue_id;
-    (void)offset;
-    if (slice_equals(topic, consumers->topic)) {
+    const struct client_group *members =
+        channels_group(consumers->channels, MEMBER_CONSUMER, group);
+    if (members == NULL || client_group_subscription(members, name_slice(&topic->name)) == NULL) {
         add_group(consumers, group);
     }
 }
 
 enum status process_topic_consumers(struct broker *broker, struct request *request)
 {
-    struct consumers consumers = {0};
+    struct consumers consumers = {.channels = &broker->channels};
     enum status status =
         command_text(request->command, "topic", TOPIC_NAME_DERIVED_MAX, &consumers.topic);
     if (status != STATUS_OK) {
@@ -369,7 +291,7 @@ enum status process_topic_consumers(struct broker *broker, struct request *reque
             add_group(&consumers, name_slice(&group->name));
         }
     }
-    machine_readers_visit(broker->machine, visit_consumer, &consumers);
+    machine_groups_of_topic(broker->machine, consumers.topic, add_reader, &consumers);
     const struct name_list list = {.names = consumers.groups, .count = consumers.count};
     group_list_encode(&list, &request->body);
     free(consumers.groups);

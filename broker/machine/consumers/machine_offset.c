@@ -6,7 +6,7 @@
 #include "broker/machine/consumers/queue_work.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/consumers/soft_offsets.h"
-#include "broker/machine/items/topic_lists.h"
+#include "broker/machine/items/name_lists.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/state/feature.h"
 #include "broker/machine/state/item_store.h"
@@ -205,24 +205,18 @@ void offsets_lower_to_ends(struct machine *machine)
 
 void offsets_delete_topic(struct machine *machine, struct topic *deleted)
 {
-    struct slice topic = name_slice(&deleted->name);
-    MAP_FOREACH(node, &machine->offsets)
-    {
-        struct offset_row *row = CONTAINER_OF(node, struct offset_row, node);
-        if (slice_equals(row->topic, topic)) {
-            row_delete(machine, row);
-        }
+    const struct list *rows;
+    while ((rows = name_lists_find(&machine->offsets_by_topic, name_slice(&deleted->name))) !=
+           NULL) {
+        row_delete(machine, CONTAINER_OF(rows->next, struct offset_row, same_topic));
     }
 }
 
 void offsets_delete_group(struct machine *machine, struct slice group)
 {
-    MAP_FOREACH(node, &machine->offsets)
-    {
-        struct offset_row *row = CONTAINER_OF(node, struct offset_row, node);
-        if (slice_equals(row->group, group)) {
-            row_delete(machine, row);
-        }
+    const struct list *rows;
+    while ((rows = name_lists_find(&machine->offsets_by_group, group)) != NULL) {
+        row_delete(machine, CONTAINER_OF(rows->next, struct offset_row, same_group));
     }
 }
 
@@ -246,7 +240,8 @@ static struct offset_row *row_new(struct machine *machine, const struct key *key
     bool whole = key_offsets_parse(bytes, &row->group, &row->topic);
     ASSERT(whole);
     map_put(&machine->offsets, &row->node, bytes);
-    topic_lists_add(&machine->offsets_by_topic, row->topic, &row->same_topic);
+    name_lists_add(&machine->offsets_by_topic, row->topic, &row->same_topic);
+    name_lists_add(&machine->offsets_by_group, row->group, &row->same_group);
     return row;
 }
 
@@ -321,7 +316,8 @@ static void row_delete(struct machine *machine, struct offset_row *row)
     }
     machine->offset_count -= row->count;
     map_remove(&machine->offsets, &row->node);
-    topic_lists_remove(&machine->offsets_by_topic, &row->same_topic);
+    name_lists_remove(&machine->offsets_by_topic, &row->same_topic);
+    name_lists_remove(&machine->offsets_by_group, &row->same_group);
     row_free(row);
 }
 
@@ -388,7 +384,8 @@ void offsets_close(struct machine *machine)
         row_free(CONTAINER_OF(node, struct offset_row, node));
     }
     map_close(&machine->offsets);
-    topic_lists_close(&machine->offsets_by_topic);
+    name_lists_close(&machine->offsets_by_topic);
+    name_lists_close(&machine->offsets_by_group);
 }
 
 bool machine_offset_find(const struct machine *machine, struct slice group, struct slice topic,
@@ -512,13 +509,4 @@ enum status machine_backlog_scan(const struct machine *machine, struct buf *curs
 {
     struct backlog_visitor visitor = {machine, visit, context};
     return readers_scan(machine, cursor, budget, visit_backlog, &visitor);
-}
-
-void machine_offsets_visit(const struct machine *machine,
-                           void (*visit)(void *context, struct slice group, struct slice topic,
-                                         int32_t queue_id, int64_t offset),
-                           void *context)
-{
-    struct offsets_visitor visitor = {.machine = machine, .visit = visit, .context = context};
-    ASSERT(offsets_scan(machine, &(struct buf){0}, SIZE_MAX, visit_row, &visitor) == STATUS_OK);
 }

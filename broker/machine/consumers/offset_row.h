@@ -11,6 +11,7 @@ struct offset_row {
     struct map_node node; /* By key: group, 0, topic (as key_offsets). */
     struct list dirty;
     struct list same_topic;
+    struct list same_group;
     uint32_t count;
     int64_t *offsets;      /* OFFSET_NONE: never committed; | OFFSET_HELD. */
     struct buf resets;     /* Encoded, for each queue up to the last that was reset. */

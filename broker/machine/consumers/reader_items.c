@@ -2,7 +2,9 @@
  * has the key of the consumer group's offsets, with ITEM_READER as the first byte. */
 #include "broker/machine/consumers/reader_items.h"
 
+#include "broker/machine/consumers/offset_row.h"
 #include "broker/machine/consumers/readers.h"
+#include "broker/machine/items/name_lists.h"
 #include "broker/machine/state/item_store.h"
 #include "common/base/decimal.h"
 #include "common/remoting/names.h"
@@ -68,15 +70,8 @@ void readers_begin(struct machine *machine)
 
 bool readers_include(const struct machine *machine, struct slice name)
 {
-    for (const struct item *item = machine_item_next(machine, ITEMS_SHARED, 0); item != NULL;
-         item = machine_item_next(machine, ITEMS_SHARED, item->sequence)) {
-        struct slice group;
-        struct slice topic;
-        if (is_reader(item, &group, &topic) && slice_equals(group, name)) {
-            return machine_has(machine, CAPABILITY_READERS);
-        }
-    }
-    return false;
+    return machine_has(machine, CAPABILITY_READERS) &&
+           name_lists_find(&machine->items.readers_by_group, name) != NULL;
 }
 
 void readers_forget(struct machine *machine, enum item_kind kind, struct slice name)
@@ -124,16 +119,48 @@ enum status readers_scan(const struct machine *machine, struct buf *cursor, size
     return offsets_scan(machine, cursor, budget, visit, context);
 }
 
-void machine_readers_visit(const struct machine *machine, offset_visit *visit, void *context)
+static void visit_row(const struct machine *machine, const struct offset_row *row,
+                      reader_visit *visit, void *context)
 {
-    machine_offsets_visit(machine, visit, context);
-    for (const struct item *item = machine_item_next(machine, ITEMS_SHARED, 0); item != NULL;
-         item = machine_item_next(machine, ITEMS_SHARED, item->sequence)) {
-        struct slice group;
-        struct slice topic;
-        if (reads_only_elsewhere(machine, item, &group, &topic)) {
-            visit(context, group, topic, 0, 0);
-        }
+    const struct topic *topic = topic_find(machine, row->topic);
+    if (topic != NULL) {
+        visit(context, row->group, topic);
+    }
+}
+
+static void visit_item(const struct machine *machine, const struct item *item, reader_visit *visit,
+                       void *context)
+{
+    struct slice group;
+    struct slice topic;
+    if (reads_only_elsewhere(machine, item, &group, &topic)) {
+        visit(context, group, topic_find(machine, topic));
+    }
+}
+
+void machine_topics_of_group(const struct machine *machine, struct slice group, reader_visit *visit,
+                             void *context)
+{
+    const struct list *rows = name_lists_find(&machine->offsets_by_group, group);
+    const struct list *items = name_lists_find(&machine->items.readers_by_group, group);
+    for (const struct list *at = rows; rows != NULL && (at = at->next) != rows;) {
+        visit_row(machine, CONTAINER_OF(at, struct offset_row, same_group), visit, context);
+    }
+    for (const struct list *at = items; items != NULL && (at = at->next) != items;) {
+        visit_item(machine, CONTAINER_OF(at, struct item, same_group), visit, context);
+    }
+}
+
+void machine_groups_of_topic(const struct machine *machine, struct slice topic, reader_visit *visit,
+                             void *context)
+{
+    const struct list *rows = name_lists_find(&machine->offsets_by_topic, topic);
+    const struct list *items = name_lists_find(&machine->items.readers_by_topic, topic);
+    for (const struct list *at = rows; rows != NULL && (at = at->next) != rows;) {
+        visit_row(machine, CONTAINER_OF(at, struct offset_row, same_topic), visit, context);
+    }
+    for (const struct list *at = items; items != NULL && (at = at->next) != items;) {
+        visit_item(machine, CONTAINER_OF(at, struct item, same_topic), visit, context);
     }
 }
 

@@ -5,9 +5,16 @@
 
 #include "broker/machine/consumers/backlog.h"
 
-/* Like machine_offsets_visit(), but also reports offset 0 of queue 0 for each consumer group that
- * has offsets for a local topic only in other broker groups. */
-void machine_readers_visit(const struct machine *machine, offset_visit *visit, void *context);
+/* The arguments are valid until the next apply. */
+typedef void reader_visit(void *context, struct slice group, const struct topic *topic);
+
+/* These visit each pair of a consumer group and a local topic once, if the group has offsets for
+ * that topic in any broker group. Their cost follows the pairs visited. The order differs between
+ * replicas. */
+void machine_topics_of_group(const struct machine *machine, struct slice group, reader_visit *visit,
+                             void *context);
+void machine_groups_of_topic(const struct machine *machine, struct slice topic, reader_visit *visit,
+                             void *context);
 
 /* True if the consumer group read the topic elsewhere before this broker group got the topic. */
 bool machine_reader_precedes(const struct machine *machine, struct slice group,

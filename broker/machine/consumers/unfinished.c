@@ -4,7 +4,7 @@
 #include "broker/machine/consumers/offset_row.h"
 #include "broker/machine/consumers/queue_work.h"
 #include "broker/machine/consumers/reader_items.h"
-#include "broker/machine/items/topic_lists.h"
+#include "broker/machine/consumers/readers.h"
 #include "common/remoting/names.h"
 
 const char *work_kind_name(enum work_kind kind)
@@ -118,23 +118,17 @@ enum status topic_readers_scan(const struct machine *machine, struct buf *cursor
                         &(struct visitor){machine, visit, context});
 }
 
+static void visit_listed(void *context, struct slice group, const struct topic *topic)
+{
+    const struct visitor *visitor = context;
+    visit_group(visitor, topic, group,
+                offset_row_find(visitor->machine, group, name_slice(&topic->name)));
+}
+
 void topic_readers_visit(const struct machine *machine, const struct topic *topic,
                          topic_reader_visit *visit, void *context)
 {
-    const struct visitor visitor = {machine, visit, context};
-    struct slice name = name_slice(&topic->name);
-    const struct list *rows = topic_lists_find(&machine->offsets_by_topic, name);
-    const struct list *items = topic_lists_find(&machine->items.readers_by_topic, name);
     topic_own_reader_visit(machine, topic, visit, context);
-    for (const struct list *at = rows; rows != NULL && (at = at->next) != rows;) {
-        const struct offset_row *row = CONTAINER_OF(at, struct offset_row, same_topic);
-        visit_group(&visitor, topic, row->group, row);
-    }
-    for (const struct list *at = items; items != NULL && (at = at->next) != items;) {
-        struct slice key = CONTAINER_OF(at, struct item, same_topic)->node.key;
-        struct slice group = slice_of(key.data + 1, key.size - name.size - 2);
-        if (group.size <= NAME_MAX_SIZE && offset_row_find(machine, group, name) == NULL) {
-            visit_group(&visitor, topic, group, NULL);
-        }
-    }
+    machine_groups_of_topic(machine, name_slice(&topic->name), visit_listed,
+                            &(struct visitor){machine, visit, context});
 }

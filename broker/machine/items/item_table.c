@@ -1,5 +1,5 @@
 #include "broker/machine/items/item_table.h"
-#include "broker/machine/items/topic_lists.h"
+#include "broker/machine/items/name_lists.h"
 
 #include <stdlib.h>
 
@@ -11,7 +11,8 @@ void item_table_close(struct item_table *table)
         free(CONTAINER_OF(node, struct item, node));
     }
     map_close(&table->items);
-    topic_lists_close(&table->readers_by_topic);
+    name_lists_close(&table->readers_by_topic);
+    name_lists_close(&table->readers_by_group);
     for (size_t i = 0; i < ITEM_CLASSES; i++) {
         free(table->orders[i].slots);
     }
@@ -51,8 +52,10 @@ struct item *item_table_add(struct item_table *table, struct slice key, uint64_t
     map_put(&table->items, &item->node, slice_of(item->bytes, key.size));
     const uint8_t *group_end = key.data[0] == ITEM_READER ? memchr(key.data, 0, key.size) : NULL;
     if (present && group_end != NULL) {
-        topic_lists_add(&table->readers_by_topic,
-                        slice_from(key, (size_t)(group_end - key.data) + 1), &item->same_topic);
+        size_t end = (size_t)(group_end - key.data);
+        name_lists_add(&table->readers_by_topic, slice_from(key, end + 1), &item->same_topic);
+        name_lists_add(&table->readers_by_group, slice_of(key.data + 1, end - 1),
+                       &item->same_group);
     }
     make_room(order);
     order->slots[order->count++] = (struct item_slot){sequence, item};
@@ -88,7 +91,8 @@ void item_table_remove(struct item_table *table, struct item *item)
     table->size -= item->node.key.size + item->value.size;
     map_remove(&table->items, &item->node);
     list_remove(&item->dirty);
-    topic_lists_remove(&table->readers_by_topic, &item->same_topic);
+    name_lists_remove(&table->readers_by_topic, &item->same_topic);
+    name_lists_remove(&table->readers_by_group, &item->same_group);
     free(item);
 }
 

@@ -23,7 +23,8 @@ struct item_order {
 /* A zeroed table whose `dirty` list is initialized is valid and empty. */
 struct item_table {
     struct map items;
-    struct map readers_by_topic; /* The ITEM_READERs that are present (topic_lists.h). */
+    struct map readers_by_topic; /* The ITEM_READERs that are present (name_lists.h). */
+    struct map readers_by_group;
     struct item_order orders[ITEM_CLASSES];
     size_t size;       /* The total size of all keys and values, in bytes. */
     uint64_t sequence; /* The last sequence number assigned to an item. */

@@ -89,6 +89,7 @@ struct item {
     /* private from here */
     struct list dirty;
     struct list same_topic;
+    struct list same_group;
     uint8_t bytes[];
 };
 

@@ -1,4 +1,5 @@
 /* machine: consumer groups and their offsets. */
+#include "broker/machine/consumers/readers.h"
 #include "tests/support/machine_fixture.h"
 
 #include <stdio.h>
@@ -164,13 +165,15 @@ static void one_refused_commit_does_not_harm_the_others(void **state)
     assert_int_equal(offset_of("g", "orders", 0), 7);
 }
 
-static void count_visit(void *context, struct slice group, struct slice topic, int32_t queue_id,
-                        int64_t offset)
+static void count_visit(void *context, struct slice group, const struct topic *topic)
 {
-    (void)group;
-    (void)topic;
     int64_t *sum = context;
-    *sum += offset * (queue_id + 1);
+    int64_t offset;
+    for (int32_t id = 0; id < (int32_t)topic->queue_count; id++) {
+        if (machine_offset_find(driver.machine, group, name_slice(&topic->name), id, &offset)) {
+            *sum += offset * (id + 1);
+        }
+    }
 }
 
 static void offsets_survive_go_with_their_group_and_are_visited(void **state)
@@ -187,8 +190,11 @@ static void offsets_survive_go_with_their_group_and_are_visited(void **state)
     driver_checkpoint(&driver, true);
     driver_reopen(&driver);
     int64_t sum = 0;
-    machine_offsets_visit(driver.machine, count_visit, &sum);
-    assert_int_equal(sum, 10 * 3 + 100 + 1000);
+    machine_topics_of_group(driver.machine, slice_text("g"), count_visit, &sum);
+    assert_int_equal(sum, 10 * 3 + 100);
+    sum = 0;
+    machine_groups_of_topic(driver.machine, slice_text("a"), count_visit, &sum);
+    assert_int_equal(sum, 10 * 3 + 1000);
     entry_put_group_delete(&driver.entry, &(struct operation_group_delete){slice_text("g"), true});
     assert_int_equal(driver_apply(&driver).status, STATUS_OK); // No such group, but its offsets.
     driver_checkpoint(&driver, true);
