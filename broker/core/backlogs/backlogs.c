@@ -1,9 +1,7 @@
 /* Answers questions from the last complete account. */
 #include "broker/core/backlogs/backlog_passes.h"
 #include "broker/core/stats/group_account.h"
-#include "broker/machine/consumers/readers.h"
 #include "broker/machine/hooks.h"
-#include "broker/machine/runs/queue_history.h"
 #include "broker/machine/state/clock_steps.h"
 #include "broker/machine/transactions/transaction_states.h"
 #include "common/remoting/body_heartbeat.h"
@@ -96,14 +94,6 @@ int64_t backlogs_floor(const struct broker *broker, const struct queue *queue)
     }
     return sums == NULL || (uint32_t)queue->id >= sums->queue_count ? INT64_MAX
                                                                     : sums->queues[queue->id].kept;
-}
-
-bool backlogs_spared_for(const struct broker *broker, struct slice group, const struct queue *queue)
-{
-    uint64_t oldest_ms;
-    return backlogs_spare_ms(broker, NULL) != 0 && queue_local_first(queue) > queue->offset_first &&
-           machine_queue_oldest(broker->machine, queue, &oldest_ms) == STATUS_OK &&
-           machine_reader_since_ms(broker->machine, group, queue->topic) <= oldest_ms;
 }
 
 uint64_t backlogs_known_ms(const struct broker *broker)

@@ -79,12 +79,6 @@ bool backlogs_spare_topic(const struct broker *broker, const struct topic *topic
 int64_t backlogs_floor(const struct broker *broker, const struct queue *queue);
 uint64_t backlogs_known_ms(const struct broker *broker);
 
-/* Whether a consumer group without an offset in the queue is to begin at its first message, because
- * that was spared, and came when the group already read the topic. Call it within store_attempt().
- */
-bool backlogs_spared_for(const struct broker *broker, struct slice group,
-                         const struct queue *queue);
-
 /* The age up to which this expired transaction is spared; 0: it is not. */
 uint64_t backlogs_transaction_spare_ms(const struct broker *broker, const struct transaction *half);
 /* The bytes of all spared transactions. */

@@ -1,10 +1,8 @@
 #include "broker/core/consume/pop_look.h"
 
-#include "broker/core/backlogs/backlogs.h"
 #include "broker/core/consume/queue_start.h"
 #include "broker/core/hooks.h"
 #include "broker/machine/consumers/pops.h"
-#include "broker/machine/consumers/readers.h"
 #include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/state/feature.h"
@@ -215,8 +213,7 @@ int64_t pop_first_offset(struct broker *broker, const struct pop *pop, const str
     // A group that has offsets in other queues subscribed before this one was added.
     bool is_new =
         machine_offset_count(broker->machine, name_slice(&pop->group), queue->topic) == 0 &&
-        !machine_reader_precedes(broker->machine, name_slice(&pop->group), queue->topic) &&
-        !backlogs_spared_for(broker, name_slice(&pop->group), queue);
+        !queue_follows_reader(broker, name_slice(&pop->group), queue);
     return pop->from_max && is_new && !queue_is_young(broker, queue) ? queue->offset_next
                                                                      : queue->offset_first;
 }

@@ -2,7 +2,6 @@
  *
  * Asked of the leader: a consumer that takes a queue over must see the last commit.
  * Source: ConsumerManageProcessor, AdminBrokerProcessor. */
-#include "broker/core/backlogs/backlogs.h"
 #include "broker/core/broker.h"
 #include "broker/core/config/settings_addresses.h"
 #include "broker/core/consume/processors.h"
@@ -13,7 +12,6 @@
 #include "broker/core/replication/relay.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/pops.h"
-#include "broker/machine/consumers/readers.h"
 #include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/state/feature.h"
@@ -122,8 +120,7 @@ enum status process_query_offset(struct broker *broker, struct request *request)
     }
     // The topic has expanded under this group, or it was away, so all that is here is unread.
     if (status == STATUS_OK && zero && queue != NULL &&
-        (machine_reader_precedes(broker->machine, place.group, queue->topic) ||
-         backlogs_spared_for(broker, place.group, queue))) {
+        queue_follows_reader(broker, place.group, queue)) {
         tell(broker, request, &place, queue->offset_first);
         return STATUS_OK;
     }

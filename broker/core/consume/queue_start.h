@@ -13,4 +13,8 @@ struct broker;
  * is to miss nothing of a queue that is added, however much is sent. */
 bool queue_is_young(struct broker *broker, const struct queue *queue);
 
+/* Whether the group already read the topic when the queue's first retained message came, as after
+ * the topic has gained queues or a broker group. Call it within store_attempt(). */
+bool queue_follows_reader(struct broker *broker, struct slice group, const struct queue *queue);
+
 #endif

@@ -11,6 +11,7 @@ raftmq_unit_test(broker/core/consume/progress SOURCES ${HARNESS} LINK raftmq_cor
 raftmq_unit_test(broker/core/consume/commit_stories SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/lock_leases SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/own_positions SOURCES ${HARNESS} LINK raftmq_core)
+raftmq_unit_test(broker/core/consume/queue_start SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/parked_pulls SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/long_polls SOURCES ${HARNESS} LINK raftmq_core)
 raftmq_unit_test(broker/core/consume/suggestion SOURCES ${HARNESS} LINK raftmq_core)
