@@ -90,8 +90,8 @@ static void ask_for_route(struct broker *broker, const struct name *topic, names
     struct command request;
     command_init_request(&request, REQUEST_GET_ROUTEINFO_BY_TOPIC, 0);
     command_add(&request, "topic", name_slice(topic));
-    command_add(&request, FIELD_REGISTERED,
-                slice_text("true")); // Or a forgotten group would return.
+    // A route that keeps silent groups would bring back one that an operator has had forgotten.
+    command_add(&request, FIELD_REGISTERED, slice_text("true"));
     broker->ports->ask_nameserver(broker->ports->context, &request, done, context);
 }
 

@@ -45,10 +45,7 @@ static uint64_t now_ms(const struct group_searches *searches)
 
 static bool is_with_majority(const struct broker *broker)
 {
-    const struct broker_ports *ports = broker->ports;
-    return !broker->stopping &&
-           (broker_leads(broker) ? ports->quorum_fresh(ports->context)
-                                 : ports->members.hears_leader(ports->members.context));
+    return !broker->stopping && broker_is_in_touch(broker);
 }
 
 static void detach(struct search *search)
