@@ -21,6 +21,7 @@
 #include "broker/core/replication/forward_hello.h"
 #include "broker/core/replication/record_link.h"
 #include "broker/core/replication/relay.h"
+#include "broker/core/replication/reset_guard.h"
 #include "broker/core/services.h"
 #include "broker/core/stats/meters.h"
 #include "broker/core/stats/outcomes.h"
@@ -130,9 +131,6 @@ void broker_channel_close(struct broker *broker, struct channel *channel)
     bool relayed = channel->relayed;
     uint64_t id = channel->id;
     channel->transport = NULL;
-    if (channel->member_id != 0) {
-        broker->reset_guards.link_lost_ms = clock_monotonic_ms(broker->ports->clock);
-    }
     quota_on_channel_closed(channel);
     proposer_on_channel_closed(&broker->proposer, channel);
     client_calls_drop(&broker->client_calls, channel);

@@ -21,7 +21,6 @@
 #include "broker/core/replication/members.h"
 #include "broker/core/replication/progress.h"
 #include "broker/core/replication/proposer.h"
-#include "broker/core/replication/reset_guard.h"
 #include "broker/core/replication/spare.h"
 #include "broker/core/replication/timekeeper.h"
 #include "broker/core/replication/wind_down.h"
@@ -178,7 +177,7 @@ struct broker {
     struct client_calls client_calls;
     struct proposer proposer;
     struct commit_batches commit_batches;
-    struct reset_guards reset_guards;
+    struct map reset_guards; /* See reset_guard.h. */
     struct progress progress;
     struct relay *relay;
     uint64_t leader_connection; /* Number of the newest one. */

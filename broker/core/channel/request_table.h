@@ -53,9 +53,6 @@ enum request_trait {
     /* The request is true however late it comes. Of an offset commit, that holds only for a rise.
      */
     REQ_COUNTS_LATE = 1 << 10,
-    /* Even a replica that has led throughout its freeze rejects the request if it is late, because
-     * it may read a newer one from another connection first. */
-    REQ_NEVER_LATE = 1 << 11,
 };
 
 /* These two functions look up a request code in the table. For a code that no broker serves, they
@@ -111,7 +108,7 @@ bool request_has_trait(int32_t code, enum request_trait trait);
     SERVED(LOCK_BATCH_MQ, LEADER, ACL_SUB, LOCKS, MESSAGES,                                        \
         REQ_IDEMPOTENT, process_lock_queues)                                                       \
     SERVED(UNLOCK_BATCH_MQ, LEADER, ACL_SUB, LOCKS, MESSAGES,                                      \
-        REQ_IDEMPOTENT | REQ_NEVER_LATE, process_unlock_queues)                                    \
+        REQ_IDEMPOTENT, process_unlock_queues)                                                     \
     SERVED(GET_ALL_CONSUMER_OFFSET, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_all_offsets)     \
     SERVED(GET_ALL_DELAY_OFFSET, LEADER, ACL_GET, CLUSTER, NOTHING, 0, process_delay_offsets)      \
     SERVED(CHECK_CLIENT_CONFIG, HERE, ACL_SUB, CLIENT_CHECK, NOTHING,                              \

@@ -58,6 +58,41 @@ bool lock_leases_renew(struct broker *broker, const struct lock_request *request
     return true;
 }
 
+static bool holds(const struct broker *broker, const struct lock_request *request,
+                  const struct queue_name *queue)
+{
+    struct machine_lock lock;
+    return machine_lock_find(broker->machine, request->group, queue->topic, queue->queue_id,
+                             &lock) &&
+           slice_equals(lock.client, request->client_id);
+}
+
+void lock_leases_note_late(struct broker *broker, const struct lock_request *request)
+{
+    for (size_t i = 0; i < request->queue_count; i++) {
+        const struct queue_name *queue = &request->queues[i];
+        if (holds(broker, request, queue)) {
+            lock_note_renewal(broker->machine, request->group, queue->topic, queue->queue_id,
+                              broker_now_ms(broker));
+        }
+    }
+}
+
+bool lock_leases_renewed_since_freeze(const struct broker *broker,
+                                      const struct lock_request *request)
+{
+    uint64_t age_ms = late_requests_age_max_ms(broker);
+    bool renewed = false;
+    for (size_t i = 0; i < request->queue_count && !renewed; i++) {
+        const struct queue_name *queue = &request->queues[i];
+        renewed = holds(broker, request, queue) &&
+                  lock_renewed_ms(broker->machine, request->group, queue->topic, queue->queue_id) +
+                          age_ms >
+                      broker_now_ms(broker);
+    }
+    return renewed;
+}
+
 void lock_leases_restart(struct broker *broker)
 {
     broker->consume->leases.all_renewed_ms = broker_now_ms(broker) + proof_ms(broker);

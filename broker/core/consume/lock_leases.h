@@ -21,6 +21,13 @@ uint32_t lock_leases_logged_ms(const struct broker *broker);
 /* Renews all locks of a request. Returns false, without effect, if the log has to decide. */
 bool lock_leases_renew(struct broker *broker, const struct lock_request *request);
 
+/* A late unlock may be older than a request to lock that was read before it, from another
+ * connection. So a late request to lock is noted before it is applied, and the second function says
+ * whether the client has asked for one of these locks since the freeze began. */
+void lock_leases_note_late(struct broker *broker, const struct lock_request *request);
+bool lock_leases_renewed_since_freeze(const struct broker *broker,
+                                      const struct lock_request *request);
+
 /* Gives every holder a whole lockMaxLiveTime to renew, as a new leader must. */
 void lock_leases_restart(struct broker *broker);
 

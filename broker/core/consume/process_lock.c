@@ -106,6 +106,12 @@ static enum status process(struct broker *broker, struct request *request, enum 
         status = request_fail(request, STATUS_INVALID_ARGUMENT, "clientId must have 1 to %d bytes",
                               CLIENT_ID_MAX);
     }
+    bool late = status == STATUS_OK && request_is_late(broker, &request->to);
+    if (late && action == LOCK_TAKE) {
+        lock_leases_note_late(broker, &decoded);
+    } else if (late && lock_leases_renewed_since_freeze(broker, &decoded)) {
+        status = request_fail(request, STATUS_NO_LEADER, LATE_REMARK);
+    }
     if (status != STATUS_OK) {
         body_close(&body);
         return status;

@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/replay_doubts.h"
+#include "broker/core/replication/reset_guard.h"
 #include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
@@ -66,11 +67,6 @@ static bool pushes(const struct broker *broker, struct slice group)
 {
     const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
     return members != NULL && members->consume_type != CONSUME_ACTIVELY;
-}
-
-static bool offset_agrees(const struct offset_state *state, int64_t offset)
-{
-    return state->held ? offset == state->offset : !offset_undoes(&state->reset, offset);
 }
 
 /* The consumer has received all messages before at->offset. */
@@ -184,7 +180,8 @@ static bool has_followed(const struct broker *broker, const struct request *requ
     bool seeks = offset == since->first && pulls;
     bool was_pulled = (offset > since->first || seeks) && offset <= since->end && !hangs;
     since->followed = since->followed || offset_agrees(state, offset) || was_pulled;
-    return since->followed || (!may_have_run_before(request->channel, &state->reset) && pulls &&
+    return since->followed || (!may_have_run_before(request->channel, &state->reset) &&
+                               (pulls || offset == state->end) &&
                                request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET);
 }
 
@@ -205,10 +202,13 @@ uint64_t reset_note_commit(struct broker *broker, const struct request *request,
     }
     bool guarded = reset_is_guarded(broker, commit, state);
     struct since_reset *since = note_of(broker, channel->id, commit, reset);
-    if (is_in_doubt(broker, channel, commit, state, since) ||
-        (guarded && !has_followed(broker, request, commit, state, since))) {
-        reset_guard_prolong(broker, commit);
-        return 0;
+    bool doubted = is_in_doubt(broker, channel, commit, state, since);
+    if (!doubted && (!guarded || has_followed(broker, request, commit, state, since))) {
+        return reset->index;
     }
-    return reset->index;
+    if (!doubted && !may_have_run_before(channel, reset)) {
+        return FOLLOWS_AS_NEWCOMER;
+    }
+    reset_guard_prolong(broker, commit);
+    return 0;
 }

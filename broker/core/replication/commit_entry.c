@@ -99,6 +99,7 @@ enum status commit_propose(struct broker *broker, struct operation_commit told, 
 {
     enum { LOWERS_WITHIN_MS = 3000 };
     told.sets = told.sets && machine_has(broker->machine, CAPABILITY_LOWER_COMMITS);
+    told.at_once = told.at_once || late; // A soft offset would end with a leader that was deposed.
     told.deadline_ms = told.sets && !late ? broker_now_ms(broker) + LOWERS_WITHIN_MS : 0;
     // A follower leaves to its leader all that could lower the offset or gets a response.
     bool has_commit = machine_has(broker->machine, CAPABILITY_LASTING_RESETS);

@@ -110,8 +110,18 @@ bool late_request_is_rejected(struct broker *broker, const struct reply_to *to)
     }
     // If this replica has led throughout, no other has taken anything newer, and the client may
     // still wait. If it only believes so, it will commit nothing.
-    bool has_led = broker_leads(broker) && broker->led_since_ms <= broker->proposer.late.frozen_ms;
-    return !has_led || request_has_trait(to->code, REQ_NEVER_LATE);
+    return !broker_leads(broker) || broker->led_since_ms > broker->proposer.late.frozen_ms;
+}
+
+uint64_t late_requests_age_max_ms(const struct broker *broker)
+{
+    return clock_monotonic_ms(broker->ports->clock) - broker->proposer.late.frozen_ms;
+}
+
+bool late_requests_doubt_lead(struct broker *broker)
+{
+    notice_freeze(broker);
+    return broker->proposer.late.thawing_ticks > 0 && !broker_is_in_touch(broker);
 }
 
 bool late_request_precedes(struct broker *broker, const struct reply_to *to, uint64_t index)

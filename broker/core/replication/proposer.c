@@ -139,9 +139,9 @@ void proposer_add(struct proposer *proposer, const struct waiter *waiter)
     bool asked = proposer->requester != NULL && proposer->broker->controller == NULL;
     added->of_leader = row->author == AUTHOR_LEADER || (row->author == AUTHOR_EITHER && !asked);
     added->of_leader |= waiter->forwarded_in_term;
-    added->undoes = proposer->requester != NULL &&
-                    request_has_trait(proposer->request_code, REQ_UNDOES) &&
-                    !request_has_trait(proposer->request_code, REQ_SENDS);
+    added->undoes |= proposer->requester != NULL &&
+                     request_has_trait(proposer->request_code, REQ_UNDOES) &&
+                     !request_has_trait(proposer->request_code, REQ_SENDS);
     batch->of_leader_count += added->of_leader;
     batch->awaited |= !waiter->rides;
     if (proposer->requester != NULL && proposer->requester->last_batch < batch->number) {
@@ -355,7 +355,8 @@ static bool batch_propose(struct proposer *proposer, struct batch *batch)
 {
     struct broker *broker = proposer->broker;
     const struct broker_ports *ports = broker->ports;
-    if (!ports->has_room(ports->context) || awaits_former_leader(proposer)) {
+    if (late_requests_doubt_lead(broker) || !ports->has_room(ports->context) ||
+        awaits_former_leader(proposer)) {
         return false;
     }
     batch_age_serials(batch, clock_monotonic_ms(ports->clock));

@@ -38,9 +38,9 @@ struct waiter {
     void *context;
     uint64_t number;        /* The waiter's own. */
     bool rides;             /* No client awaits a response, so it may wait for the next entry. */
+    bool undoes;            /* No other leader gets it after a freeze. REQ_UNDOES implies this. */
     bool of_leader;         /* private: the operation ends with its term (operation_authors.h). */
     bool forwarded_in_term; /* The same, because its follower repeats it to the next leader. */
-    bool undoes;            /* private: its request could undo something newer, and is no send. */
     bool dropped;           /* private: it is about to be taken out of its batch. */
     enum numbered numbered; /* private */
 };

@@ -3,13 +3,16 @@
 #include "broker/core/broker.h"
 #include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/state/feature.h"
-#include "common/base/min_max.h"
 
 #include <stdlib.h>
 
 enum {
     GUARDS_MAX = 256 * 1024,
-    ANNOUNCED_MS = 35 * 1000, /* A consumer that has lost its node sends a heartbeat within this. */
+    /* A consumer repeats its offset every 5 s. Apache's broker too takes one for gone after this.
+     */
+    QUIET_MS = 120 * 1000,
+    /* Within this time, a consumer that is starting or reconnecting has committed. */
+    UNATTENDED_MS = 35 * 1000,
     OPERATION_SIZE_ABOUT = 64,
 };
 
@@ -20,9 +23,10 @@ struct guard {
         uint64_t topic;
         int64_t queue_id;
     } key;
-    uint64_t index;     /* Of the reset. */
-    uint64_t needed_ms; /* Monotonic: when it was last seen to be needed. */
-    bool ended;
+    uint64_t index;    /* Of the reset. */
+    uint64_t term;     /* In which `until_ms` was set. Only a leader sees every commit. */
+    uint64_t until_ms; /* Monotonic. */
+    enum { GUARD_UNATTENDED, GUARD_NEEDED, GUARD_ENDED } state;
 };
 
 static uint64_t now_ms(const struct broker *broker)
@@ -38,7 +42,7 @@ static struct guard_key key_of(const struct offset_commit *at)
 static struct guard *find(const struct broker *broker, const struct offset_commit *at)
 {
     const struct guard_key key = key_of(at);
-    struct map_node *node = map_find(&broker->reset_guards.by_queue, slice_of(&key, sizeof key));
+    struct map_node *node = map_find(&broker->reset_guards, slice_of(&key, sizeof key));
     return node == NULL ? NULL : CONTAINER_OF(node, struct guard, node);
 }
 
@@ -51,15 +55,22 @@ static void trim(struct map *guards, size_t count)
     }
 }
 
-void reset_guards_close(struct reset_guards *guards)
+void reset_guards_close(struct map *guards)
 {
-    trim(&guards->by_queue, 0);
-    map_close(&guards->by_queue);
+    trim(guards, 0);
+    map_close(guards);
+}
+
+static void prolong(const struct broker *broker, struct guard *guard)
+{
+    guard->state = GUARD_NEEDED;
+    guard->term = broker->state.term;
+    guard->until_ms = now_ms(broker) + QUIET_MS;
 }
 
 static struct guard *take(struct broker *broker, const struct offset_commit *at, uint64_t index)
 {
-    struct map *guards = &broker->reset_guards.by_queue;
+    struct map *guards = &broker->reset_guards;
     struct guard *guard = find(broker, at);
     if (guard == NULL) {
         trim(guards, GUARDS_MAX - 1);
@@ -67,10 +78,10 @@ static struct guard *take(struct broker *broker, const struct offset_commit *at,
         guard->key = key_of(at);
         map_put(guards, &guard->node, slice_of(&guard->key, sizeof guard->key));
     }
-    if (guard->index != index) {
+    if (guard->index != index ||
+        (guard->state != GUARD_ENDED && guard->term != broker->state.term)) {
         guard->index = index;
-        guard->needed_ms = now_ms(broker);
-        guard->ended = false;
+        prolong(broker, guard);
     }
     return guard;
 }
@@ -78,10 +89,10 @@ static struct guard *take(struct broker *broker, const struct offset_commit *at,
 void reset_guard_end(struct broker *broker, const struct offset_commit *at, uint64_t index)
 {
     struct guard *guard = find(broker, at);
-    if (guard == NULL || guard->index != index || guard->ended) {
+    if (guard == NULL || guard->index != index || guard->state == GUARD_ENDED) {
         return;
     }
-    guard->ended = true;
+    guard->state = GUARD_ENDED;
     // Only the leader serves an LMQ. If the operation is lost, the other replicas see for
     // themselves.
     struct buf *entry;
@@ -100,12 +111,10 @@ void reset_guard_begin(struct broker *broker, const struct offset_commit *at)
     if (!broker_drives(broker) || !machine_has(broker->machine, CAPABILITY_LASTING_RESETS)) {
         return;
     }
-    uint64_t index = machine_entry_index(broker->machine);
-    (void)take(broker, at, index);
-    uint64_t unsure_ms = u64_max(broker->led_since_ms, broker->reset_guards.link_lost_ms);
-    if (channels_group(&broker->channels, MEMBER_CONSUMER, at->group) == NULL &&
-        now_ms(broker) - unsure_ms >= ANNOUNCED_MS) {
-        reset_guard_end(broker, at, index);
+    struct guard *guard = take(broker, at, machine_entry_index(broker->machine));
+    if (channels_group(&broker->channels, MEMBER_CONSUMER, at->group) == NULL) {
+        guard->state = GUARD_UNATTENDED;
+        guard->until_ms = now_ms(broker) + UNATTENDED_MS;
     }
 }
 
@@ -118,22 +127,20 @@ bool reset_is_guarded(struct broker *broker, const struct offset_commit *at,
     }
     struct guard *guard = take(broker, at, reset->index);
     // A consumer that has not arrived at the target may be silent only because it is frozen.
-    if (state->held) {
-        guard->needed_ms = now_ms(broker);
+    if (state->held && guard->state == GUARD_NEEDED) {
+        prolong(broker, guard);
     }
-    // Only the leader sees every commit.
-    if (broker_leads(broker) &&
-        now_ms(broker) - u64_max(guard->needed_ms, broker->led_since_ms) >= RESET_GUARD_QUIET_MS) {
+    if (broker_leads(broker) && now_ms(broker) >= guard->until_ms) {
         reset_guard_end(broker, at, reset->index);
     }
-    return !guard->ended;
+    return guard->state != GUARD_ENDED;
 }
 
 void reset_guard_prolong(struct broker *broker, const struct offset_commit *at)
 {
     struct guard *guard = find(broker, at);
-    if (guard != NULL) {
-        guard->needed_ms = now_ms(broker);
+    if (guard != NULL && guard->state != GUARD_ENDED) {
+        prolong(broker, guard);
     }
 }
 
@@ -144,7 +151,8 @@ void reset_guard_on_forwarded(struct broker *broker, const struct operation_comm
         return;
     }
     const struct offset_state state = machine_offset_state(broker->machine, at);
-    if (reset_is_guarded(broker, at, &state) && told->follows < state.reset.index) {
+    if (reset_is_guarded(broker, at, &state) && told->follows == 0 &&
+        !offset_agrees(&state, at->offset)) {
         reset_guard_prolong(broker, at);
     }
 }

@@ -1,10 +1,10 @@
 /* Whether a queue's last reset still needs protection from the consumers that were running then
  * (decision 0031).
  *
- * The guard ends if the consumer group had no consumer at the reset, once a consumer that chooses
- * its own position reads beyond the reset, or when nothing has tried to undo the reset for
- * RESET_GUARD_QUIET_MS. From feature level 8 on, the log tells the other replicas. What a replica
- * knows by itself is bounded, and a guard that it forgets ends again.
+ * The guard ends once a consumer that chooses its own position reads beyond the reset, or when none
+ * of those consumers has tried to undo the reset for a while: two minutes, or 35 s if the group had
+ * no members. From feature level 8 on, the log tells the other replicas. What a replica knows by
+ * itself is bounded, and a guard that it forgets ends again.
  *
  * `at` names a consumer group and a queue or LMQ; its offset is not read. Loop thread only. */
 #ifndef BROKER_CORE_REPLICATION_RESET_GUARD_H
@@ -17,16 +17,11 @@ struct offset_commit;
 struct offset_state;
 struct operation_commit;
 
-/* A consumer repeats its offset every 5 s. Apache's broker too takes one for gone after this. */
-enum { RESET_GUARD_QUIET_MS = 120 * 1000 };
+/* As operation_commit.follows: its sender has not followed the reset, but connected only after
+ * another had, so it does not prolong the guard. No reset has this index. */
+enum { FOLLOWS_AS_NEWCOMER = 1 };
 
-/* A zeroed struct is valid. */
-struct reset_guards {
-    struct map by_queue;
-    uint64_t link_lost_ms; /* Monotonic: when the consumers behind a follower last vanished. */
-};
-
-void reset_guards_close(struct reset_guards *guards);
+void reset_guards_close(struct map *guards);
 
 /* Call while the entry with an operator's reset of this queue is being applied. */
 void reset_guard_begin(struct broker *broker, const struct offset_commit *at);

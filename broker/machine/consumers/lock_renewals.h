@@ -10,6 +10,10 @@
 void lock_note_renewal(struct machine *machine, struct slice group, struct slice topic,
                        int32_t queue_id, uint64_t now_ms);
 
+/* The lock must exist. */
+uint64_t lock_renewed_ms(const struct machine *machine, struct slice group, struct slice topic,
+                         int32_t queue_id);
+
 /* `release` ends one lock, unless a logged renewal comes before it. Return false to stop. */
 typedef bool lapsed_lock_cb(void *context, const struct operation_lock *release);
 

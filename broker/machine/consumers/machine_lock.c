@@ -360,6 +360,14 @@ void lock_note_renewal(struct machine *machine, struct slice group, struct slice
     note_renewal(machine, lock, now_ms);
 }
 
+uint64_t lock_renewed_ms(const struct machine *machine, struct slice group, struct slice topic,
+                         int32_t queue_id)
+{
+    const struct lock *lock = find(machine, group, topic, queue_id);
+    ASSERT(lock != NULL);
+    return lock->renewed_ms;
+}
+
 void locks_visit_lapsed(const struct machine *machine, uint64_t time_ms, lapsed_lock_cb *visit,
                         void *context)
 {

@@ -7,6 +7,11 @@ bool offset_undoes(const struct offset_reset *reset, int64_t offset)
     return offset < reset->to || (reset->from > reset->to && offset >= reset->from);
 }
 
+bool offset_agrees(const struct offset_state *state, int64_t offset)
+{
+    return state->held ? offset == state->offset : !offset_undoes(&state->reset, offset);
+}
+
 /* Consumers may still stand where the previous reset found them. Of those places, `from` is the
  * first beyond the target, so that a commit of any of them counts as undoing. */
 static struct offset_reset next_reset(const struct offset_state *state, int64_t to, uint64_t index)

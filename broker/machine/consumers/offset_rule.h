@@ -27,6 +27,9 @@ enum offset_verdict {
 /* Whether this offset brings back what a reset has skipped, or skips all that it replays. */
 bool offset_undoes(const struct offset_reset *reset, int64_t offset);
 
+/* Whether a consumer that knows of the reset may stand at this offset. */
+bool offset_agrees(const struct offset_state *state, int64_t offset);
+
 /* Sets an offset that is beyond doubt, such as a pop's. `index` is its entry's if a consumer has
  * followed the reset, or else 0. */
 void offset_follow(struct offset_state *state, int64_t offset, uint64_t index);

@@ -111,11 +111,12 @@ enum status lmq_read_group(struct request *request, const char *field, struct sl
 }
 
 static enum status propose_commit(struct broker *broker, struct operation_lite commit,
-                                  const struct waiter *waiter)
+                                  struct waiter waiter)
 {
+    waiter.undoes = true; // The operation sets the offset, whatever a later leader has stored.
     bool resets = machine_has(broker->machine, CAPABILITY_LMQ_ADMINISTRATION);
     commit.action = resets ? LITE_SEEK_COMMIT : LITE_SEEK_SET;
-    return lite_propose(broker, OPERATION_LITE_SEEK, &commit, waiter);
+    return lite_propose(broker, OPERATION_LITE_SEEK, &commit, &waiter);
 }
 
 static struct position position_in_lmq(const struct channel *channel, struct slice group,
@@ -351,7 +352,7 @@ static void follow_reset(struct broker *broker, struct lmq_pull *pull, struct li
                                           .group = name_slice(&pull->group),
                                           .offset = offset};
     enum status status =
-        propose_commit(broker, commit, &(struct waiter){.done = on_followed, .context = pull});
+        propose_commit(broker, commit, (struct waiter){.done = on_followed, .context = pull});
     if (status != STATUS_PENDING) {
         fail(broker, pull, status);
     }
@@ -479,7 +480,7 @@ static enum status note_progress(struct broker *broker, const struct request *re
     if (!cursor.moved && seek->offset > cursor.offset && seek->offset <= queue.next &&
         seek->token >= state.reset.index && !commit_is_stale(broker, request, seek, &cursor)) {
         // A failure is harmless, because the next pull carries the offset again.
-        (void)propose_commit(broker, *seek, NULL);
+        (void)propose_commit(broker, *seek, (struct waiter){0});
     }
     return machine_index_status(broker->machine);
 }
@@ -608,7 +609,7 @@ static enum status update_offset(struct broker *broker, struct request *request,
         return STATUS_STALE;
     }
     // If the queue does not exist, the offset can only be 0, so STATUS_NOT_FOUND counts as success.
-    return propose_commit(broker, *on, &(struct waiter){.done = reply_deleted, .to = request->to});
+    return propose_commit(broker, *on, (struct waiter){.done = reply_deleted, .to = request->to});
 }
 
 static enum status find_offset(struct broker *broker, struct request *request,

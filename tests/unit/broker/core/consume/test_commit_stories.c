@@ -555,17 +555,90 @@ STORY(a_reset_without_running_consumers_has_no_guard)
 {
     (void)hung_at(200);
     hang_up();
-    harness_advance(harness, HEARTBEAT_MS);
     reset(300);
+    harness_advance(harness, HEARTBEAT_MS);
     struct harness_pipe *pipe = consumer(PUSH);
     fetch(pipe, 300, 320, NONE);
     tell(pipe, 5);
     assert_int_equal(stored(), 5);
 }
 
-STORY(a_guard_lasts_while_a_consumer_hangs_and_ends_when_it_has_gone)
+STORY(a_consumer_that_has_sent_no_heartbeat_yet_is_running_too)
 {
     harness_advance(harness, HEARTBEAT_MS);
+    struct harness_pipe *hung = consumer(NULL);
+    fetch(hung, 0, 20, NONE);
+    tell(hung, 10);
+    reset(100);
+    fetch(hung, 100, 120, 10);
+    for (int ms = 0; ms < 2 * HEARTBEAT_MS; ms += PERIOD_MS) {
+        tell(hung, 10);
+        assert_int_equal(stored(), 100);
+    }
+}
+
+/* A later run prefetches a replay from 20 on. Its last pull carries an early offset. */
+static void replay_in_a_short_run(int until)
+{
+    (void)hung_at(300);
+    reset(20);
+    hang_up();
+    struct harness_pipe *pulls = consumer(PUSH);
+    fetch(pulls, 20, 60, 20);
+    fetch(pulls, 60, until, 40);
+    harness_commit(harness);
+}
+
+STORY(a_push_consumer_with_short_runs_gets_past_a_replay)
+{
+    replay_in_a_short_run(MESSAGES);
+    tell(consumer(NULL), MESSAGES);
+    assert_int_equal(stored(), MESSAGES);
+}
+
+STORY(the_commits_of_later_connections_do_not_keep_a_guard_alive)
+{
+    replay_in_a_short_run(320);
+    struct harness_pipe *commits = consumer(NULL);
+    for (int ms = 0; ms < QUIET_MS + (2 * PERIOD_MS); ms += PERIOD_MS) {
+        tell(commits, 320);
+        harness_advance(harness, PERIOD_MS);
+    }
+    assert_int_equal(stored(), 320);
+}
+
+/* The follower thaws in the belief that it leads, and reads a commit of 30 before it learns better.
+ * Meanwhile the offset has moved from 10 to `newest`. */
+static void thaw_as_former_leader(int newest)
+{
+    struct harness_pipe *pipe = consumer(PUSH);
+    struct broker *thawed = &pipe->replica->broker;
+    const struct replica_state following = thawed->state;
+    struct replica_state leading = harness_leader(harness)->broker.state;
+    leading.leader_id = thawed->self->id;
+    commit(pipe, 10);
+    broker_on_state(thawed, &leading);
+    pipe->replica->fresh = false;
+    harness->now_ms += FROZEN_MS;
+    send_commit(pipe, COMMAND_FLAG_ONEWAY, 30);
+    commit(tool, newest);
+    broker_on_state(thawed, &following);
+}
+
+STORY(a_thawed_leader_passes_on_no_commit_that_lowers_an_offset)
+{
+    thaw_as_former_leader(90);
+    assert_int_equal(stored(), 90);
+}
+
+STORY(a_thawed_leader_passes_on_a_rise)
+{
+    thaw_as_former_leader(20);
+    assert_int_equal(stored(), 30);
+}
+
+STORY(a_guard_lasts_while_a_consumer_hangs_and_ends_when_it_has_gone)
+{
     struct harness_pipe *hung = hung_at(1);
     reset(300);
     harness_advance(harness, QUIET_MS);
@@ -711,6 +784,12 @@ int main(void)
         EVERYWHERE(a_pull_consumer_seeks_behind_a_reset_and_commits_over_another_connection),
         EVERYWHERE(a_lite_pull_consumer_commits_its_replay_over_another_connection),
         EVERYWHERE(a_reset_without_running_consumers_has_no_guard),
+        EVERYWHERE(a_consumer_that_has_sent_no_heartbeat_yet_is_running_too),
+        EVERYWHERE(a_push_consumer_with_short_runs_gets_past_a_replay),
+        EVERYWHERE(the_commits_of_later_connections_do_not_keep_a_guard_alive),
+        AT(1, a_thawed_leader_passes_on_no_commit_that_lowers_an_offset),
+        AT(3, a_thawed_leader_passes_on_no_commit_that_lowers_an_offset),
+        AT(1, a_thawed_leader_passes_on_a_rise),
         EVERYWHERE(a_guard_lasts_while_a_consumer_hangs_and_ends_when_it_has_gone),
         EVERYWHERE(a_commit_that_has_waited_out_a_freeze_only_raises),
         EVERYWHERE(a_commit_that_has_waited_out_a_freeze_skips_none_of_a_newer_replay),

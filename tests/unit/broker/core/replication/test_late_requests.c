@@ -82,6 +82,7 @@ static int tear_down(void **state)
 TEST(a_late_unlock_frees_nothing_and_a_fresh_one_does)
 {
     harness->now_ms += FROZEN_MS;
+    harness_send(at_leader, REQUEST_LOCK_BATCH_MQ, 1, 0, LOCKS, NULL); // It is not applied yet.
     for (size_t i = 0; i < 2; i++) {
         struct harness_pipe *unaccepted = harness_connect(&harness->replicas[i], 6000);
         unlock(unaccepted, COMMAND_FLAG_ONEWAY);
@@ -93,6 +94,13 @@ TEST(a_late_unlock_frees_nothing_and_a_fresh_one_does)
     }
     harness_advance(harness, 2 * THAW_MS);
     unlock(at_follower, COMMAND_FLAG_ONEWAY);
+    assert_false(is_locked());
+}
+
+TEST(a_leader_takes_a_late_unlock_of_what_nobody_has_locked_since)
+{
+    harness->now_ms += FROZEN_MS;
+    unlock(at_leader, COMMAND_FLAG_ONEWAY);
     assert_false(is_locked());
 }
 
@@ -209,6 +217,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(a_late_unlock_frees_nothing_and_a_fresh_one_does),
+        CASE(a_leader_takes_a_late_unlock_of_what_nobody_has_locked_since),
         CASE(a_late_lock_does_not_take_back_what_its_sender_has_released),
         CASE(an_unlock_that_the_replica_held_through_its_freeze_frees_nothing),
         CASE(a_deposed_leader_does_not_pass_on_the_unlock_in_its_batch),
