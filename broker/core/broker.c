@@ -83,6 +83,7 @@ void broker_init(struct broker *broker, const struct settings *settings,
 void broker_close(struct broker *broker)
 {
     broker->stopping = true;
+    buf_close(&broker->wind_down.declined);
     client_calls_close(&broker->client_calls);
     EACH_SERVICE(stop, broker);
     relay_free(broker->relay);
@@ -148,7 +149,7 @@ void broker_on_command(struct broker *broker, struct channel *channel,
         client_calls_on_answer(&broker->client_calls, channel, command);
         return;
     }
-    if (!wind_down_ignores(broker, channel, command->code) &&
+    if (!wind_down_declines(broker, channel, command) &&
         !handover_on_request(broker, channel, command)) {
         dispatch_request(broker, channel, command,
                          late_request_arrival_ms(broker, channel, command));

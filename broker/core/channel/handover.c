@@ -42,14 +42,22 @@ static bool is_poll(int32_t code)
     return request_has_trait(code, REQ_READS) && request_has_trait(code, REQ_FOLLOWS_ROUTE);
 }
 
-/* Whether the client handles GO_AWAY for this request. Requests with a remark are excluded: the
- * remark is a serial, with which libraftmq and the agent repeat the request on a new connection.
- * libraftmq also claims to be Java 5.3.3, but retries only sends after GO_AWAY. */
-static bool knows_go_away(const struct command *command)
+/* Requests with a remark are excluded: the remark is a serial, with which libraftmq and the agent
+ * repeat the request on a new connection. libraftmq also claims to be Java 5.3.3, but retries only
+ * sends after GO_AWAY. */
+bool handover_knows_go_away(const struct command *command)
 {
     return command->language == LANGUAGE_JAVA && command->version > VERSION_5_3_1 &&
            command->remark.size == 0 && request_has_trait(command->code, REQ_FOLLOWS_ROUTE) &&
            (command->version != VERSION_5_3_3 || is_send(command->code));
+}
+
+void handover_reply_go_away(struct broker *broker, const struct reply_to *to, const char *remark)
+{
+    struct command response;
+    reply_init(&response, to, RESPONSE_GO_AWAY);
+    response.remark = slice_text(remark);
+    broker_reply(broker, to, &response);
 }
 
 /* Whether it is time to send GO_AWAY. A connection that was opened during the drain shows that the
@@ -93,26 +101,21 @@ bool handover_on_request(struct broker *broker, struct channel *channel,
         handover->state == HANDOVER_ENDED || command_is_oneway(command)) {
         return false;
     }
-    const struct reply_to to = {.channel_id = channel->id,
-                                .code = command->code,
-                                .opaque = command->opaque,
-                                .serialize_type = (uint8_t)command->serialize_type};
+    const struct reply_to to = reply_to_of(channel, command);
     if (rejects) {
         broker_reply_status(broker, &to, STATUS_SHUTTING_DOWN, NULL);
         return true;
     }
     bool moves = others_serve(broker) && handover->state == HANDOVER_STAYING &&
                  (is_send(command->code) || request_has_trait(command->code, REQ_FOLLOWS_ROUTE));
-    if (moves && !handover->told && knows_go_away(command) && may_tell(broker, handover)) {
-        struct command response;
+    if (moves && !handover->told && handover_knows_go_away(command) && may_tell(broker, handover)) {
         handover->told = true;
         handover->tried_ms = now_of(broker);
-        reply_init(&response, &to, RESPONSE_GO_AWAY);
-        response.remark = slice_text("this node is drained: connect again");
-        broker_reply(broker, &to, &response);
+        handover_reply_go_away(broker, &to, "this node is drained: connect again");
         return true;
     }
-    if (moves && may_close(broker, handover) && (handover->told || !knows_go_away(command))) {
+    if (moves && may_close(broker, handover) &&
+        (handover->told || !handover_knows_go_away(command))) {
         handover->state = HANDOVER_HOLDING;
         handover->tried_ms = now_of(broker);
     }

@@ -47,6 +47,10 @@ struct handover {
     struct buf open;
 };
 
+/* Whether the client connects again after the response GO_AWAY, and repeats this request. */
+bool handover_knows_go_away(const struct command *command);
+void handover_reply_go_away(struct broker *broker, const struct reply_to *to, const char *remark);
+
 /* Call this before dispatching a request. Returns true if it has responded, so that
  * the request must not be dispatched. */
 bool handover_on_request(struct broker *broker, struct channel *channel,

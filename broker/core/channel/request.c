@@ -35,6 +35,15 @@ enum status request_fail(struct request *request, enum status status, const char
     return status;
 }
 
+struct reply_to reply_to_of(const struct channel *channel, const struct command *command)
+{
+    return (struct reply_to){.channel_id = channel->id,
+                             .code = command->code,
+                             .opaque = command->opaque,
+                             .serialize_type = (uint8_t)command->serialize_type,
+                             .oneway = command_is_oneway(command)};
+}
+
 void reply_init(struct command *response, const struct reply_to *to, int32_t code)
 {
     struct command request;

@@ -49,6 +49,8 @@ void broker_reply(struct broker *broker, const struct reply_to *to, struct comma
 /* An error by its status; remark NULL = the status's text. */
 void broker_reply_status(struct broker *broker, const struct reply_to *to, enum status status,
                          const char *remark);
+/* The return address of a request that is not dispatched. It has no serial. */
+struct reply_to reply_to_of(const struct channel *channel, const struct command *command);
 /* Begin a response for a return address. */
 void reply_init(struct command *response, const struct reply_to *to, int32_t code);
 

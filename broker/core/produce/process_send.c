@@ -504,8 +504,8 @@ static struct quota_send usage_of(const struct request *request, const struct se
 static enum status append_single(struct broker *broker, struct request *request,
                                  const struct send *checked)
 {
-    if (checked->half && wind_down_rejects_half(broker, request)) {
-        return STATUS_SHUTTING_DOWN;
+    if (checked->half && wind_down_declines_half(broker, request)) {
+        return STATUS_PENDING;
     }
     const struct quota_send usage = usage_of(request, checked, 1);
     enum status status = quota_admit_send(broker, request, &usage);

@@ -1,9 +1,15 @@
 #include "broker/core/replication/wind_down.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/channel/request_table.h"
 #include "broker/core/replication/forward_hello.h"
 #include "broker/core/replication/relay.h"
 #include "common/remoting/extension.h"
+
+struct declined_send {
+    struct reply_to to;
+    bool knows_go_away;
+};
 
 void wind_down_begin(struct broker *broker)
 {
@@ -50,17 +56,58 @@ bool wind_down_advance(struct broker *broker, struct wind_down_facts facts)
     return wind_down->phase == WIND_DOWN_NOTIFIED;
 }
 
-bool wind_down_ignores(const struct broker *broker, const struct channel *channel, int32_t code)
+void wind_down_end(struct broker *broker)
 {
-    return broker->wind_down.phase >= WIND_DOWN_FINISHING && channel->member_id == 0 &&
-           code != REQUEST_RAFTMQ_FORWARD_HELLO;
+    struct buf *declined = &broker->wind_down.declined;
+    const struct declined_send *sends = (const struct declined_send *)declined->data;
+    for (size_t i = 0; i < declined->size / sizeof *sends; i++) {
+        // GO_AWAY costs the client no attempt, so it also saves a send that has only one.
+        if (sends[i].knows_go_away) {
+            handover_reply_go_away(broker, &sends[i].to, "this node is shutting down");
+        } else {
+            broker_reply_status(broker, &sends[i].to, STATUS_SHUTTING_DOWN, NULL);
+        }
+    }
+    buf_close(declined);
 }
 
-bool wind_down_rejects_half(const struct broker *broker, const struct request *request)
+/* Another replica, a gateway and a sender with serials repeat their requests at the next leader. */
+static bool is_stock_send(const struct channel *channel, const struct command *command)
 {
-    // Another replica, a gateway and a sender with serials take the commit to the next leader.
-    return broker->wind_down.phase != WIND_DOWN_NONE && request->channel->via == NULL &&
-           !request->channel->from_gateway && request->to.serial.sender == 0 && !request->to.oneway;
+    return request_has_trait(command->code, REQ_SENDS) && !command_is_oneway(command) &&
+           command->remark.size == 0 && channel->via == NULL && !channel->from_gateway;
+}
+
+static void decline(struct broker *broker, const struct channel *channel,
+                    const struct command *command)
+{
+    const struct declined_send send = {reply_to_of(channel, command),
+                                       handover_knows_go_away(command)};
+    if (broker->wind_down.declined.size < WIND_DOWN_DECLINED_MAX * sizeof send) {
+        buf_put(&broker->wind_down.declined, &send, sizeof send);
+    }
+}
+
+bool wind_down_declines(struct broker *broker, const struct channel *channel,
+                        const struct command *command)
+{
+    bool late = broker->wind_down.phase >= WIND_DOWN_FINISHING && channel->member_id == 0 &&
+                command->code != REQUEST_RAFTMQ_FORWARD_HELLO;
+    // Only a send gets a response: the Go client takes any response to a send-back for success.
+    if (late && is_stock_send(channel, command)) {
+        decline(broker, channel, command);
+    }
+    return late;
+}
+
+bool wind_down_declines_half(struct broker *broker, const struct request *request)
+{
+    bool late = broker->wind_down.phase != WIND_DOWN_NONE &&
+                is_stock_send(request->channel, request->command);
+    if (late) {
+        decline(broker, request->channel, request->command);
+    }
+    return late;
 }
 
 bool wind_down_awaits_leader(const struct broker *broker, uint64_t connection)

@@ -1,5 +1,8 @@
 /* Finishes the requests that a replica has taken before an orderly stop (decision 0133).
  *
+ * A stock client's send that it does not take is rejected only when its connection closes. An
+ * earlier rejection would bring the client's retries back at once, over the same connection.
+ *
  * The host decides how long to wait for that. Times are monotonic milliseconds. Loop thread only.
  */
 #ifndef BROKER_CORE_REPLICATION_WIND_DOWN_H
@@ -10,6 +13,7 @@
 enum {
     WIND_DOWN_SERVE_MS = 100,         /* The longest stay in WIND_DOWN_SERVING. */
     WIND_DOWN_OPAQUE = INT32_MIN + 1, /* Of the notice: no relayed request has it. */
+    WIND_DOWN_DECLINED_MAX = 65536,   /* Further sends see only the close. */
 };
 
 /* In their order. */
@@ -27,6 +31,7 @@ struct wind_down {
     uint64_t serve_until_ms;
     uint64_t last_batch; /* The last one that has to end. */
     uint64_t connection; /* To the leader that got the notice. */
+    struct buf declined; /* The sends that wind_down_end() rejects. */
 };
 
 /* What wind_down_advance() cannot see for itself. */
@@ -38,11 +43,15 @@ struct wind_down_facts {
 void wind_down_begin(struct broker *broker);
 /* Call at the end of each turn. Returns true if the replica may close now. */
 bool wind_down_advance(struct broker *broker, struct wind_down_facts facts);
+/* Rejects the declined sends. Call it just before the listener and the connections close, in the
+ * same turn. Harmless without a wind-down. */
+void wind_down_end(struct broker *broker);
 
-/* Whether a request comes too late, and is to be treated as if its connection had closed. */
-bool wind_down_ignores(const struct broker *broker, const struct channel *channel, int32_t code);
-/* Whether to reject a half message, because its one-way commit would come too late. */
-bool wind_down_rejects_half(const struct broker *broker, const struct request *request);
+/* Returns true if a request comes too late. The caller must then neither process it nor respond. */
+bool wind_down_declines(struct broker *broker, const struct channel *channel,
+                        const struct command *command);
+/* The same for a half message, whose one-way commit would come too late. */
+bool wind_down_declines_half(struct broker *broker, const struct request *request);
 
 /* Whether the response to the notice is due on this connection to a leader. */
 bool wind_down_awaits_leader(const struct broker *broker, uint64_t connection);

@@ -2,6 +2,7 @@
 
 import contextlib
 import fcntl
+import itertools
 import signal
 import socket
 from http.client import HTTPException
@@ -9,10 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.remoting import read_queue, send_fields
+from tests.integration.remoting import RemotingError, read_queue, send_fields
 from tests.testkit.clients.operations import call, heartbeat, send_half
 from tests.testkit.cluster import METADATA_GROUP, wait_for
-from tests.testkit.codes import Request
+from tests.testkit.clusters.upgrading import state_hashes
+from tests.testkit.codes import Request, Response
 
 GROUP = "broker-a"
 QUEUE = {"consumerGroup": "G", "topic": "T", "queueId": "0"}
@@ -81,6 +83,29 @@ def test_a_stopping_leader_logs_the_one_way_requests_that_it_has_read(start_clus
     assert cluster.processes[f"node-{node}"].wait(60) == 0
     with cluster.connect(GROUP) as leader:
         assert not read - {message.body for message in read_queue(leader, "T", 0)}
+
+
+@pytest.mark.parametrize("leads", [True, False])
+def test_a_retry_cannot_return_to_the_node_that_rejected_it(start_cluster, leads):
+    cluster = start_cluster(groups=1, secured=True)
+    cluster.create_topic("T")
+    node = leader_last(cluster)[-1 if leads else 0]
+    with cluster.connect(GROUP, node) as connection:
+        address = connection.socket.getpeername()
+        send_half(connection, "T", "open")  # The node stays for this transaction's commit.
+        state_hashes(cluster, GROUP)  # Until a follower knows of it too.
+        terminate(cluster, [node])
+        with pytest.raises((RemotingError, ConnectionError)) as ended:
+            for number in itertools.count():
+                fields = send_fields("T", 0, {"UNIQ_KEY": str(number), "TRAN_MSG": "true",
+                                              "PGROUP": "P"})
+                connection.invoke(Request.SEND_MESSAGE_V2, {**fields, "f": "4"}, b"body")
+        if ended.type is RemotingError:  # Or the send crossed the close.
+            assert ended.value.code == Response.SERVICE_NOT_AVAILABLE
+        with pytest.raises(ConnectionError):
+            connection.invoke(Request.GET_BROKER_CONFIG)
+    with pytest.raises(ConnectionRefusedError):
+        socket.create_connection(address)
 
 
 def grpc_address(cluster):
