@@ -388,7 +388,6 @@ static void close_network(struct group_host *host)
     }
     node_caller_close(&host->node_caller);
     registrar_close(host->registrar, on_registrar_closed, host);
-    wind_down_end(&host->broker);
     group_clients_close(host, on_clients_gone);
 }
 

@@ -60,12 +60,20 @@ void wind_down_end(struct broker *broker)
 {
     struct buf *declined = &broker->wind_down.declined;
     const struct declined_send *sends = (const struct declined_send *)declined->data;
-    for (size_t i = 0; i < declined->size / sizeof *sends; i++) {
+    size_t count = declined->size / sizeof *sends;
+    for (size_t i = 0; i < count; i++) {
         // GO_AWAY costs the client no attempt, so it also saves a send that has only one.
         if (sends[i].knows_go_away) {
             handover_reply_go_away(broker, &sends[i].to, "this node is shutting down");
         } else {
             broker_reply_status(broker, &sends[i].to, STATUS_SHUTTING_DOWN, NULL);
+        }
+    }
+    // The host closes many connections over several turns, which would let the retries in.
+    for (size_t i = 0; i < count; i++) {
+        const struct channel *channel = channels_find(&broker->channels, sends[i].to.channel_id);
+        if (channel != NULL) {
+            broker->channels.transport->close(channel->transport);
         }
     }
     buf_close(declined);

@@ -43,8 +43,8 @@ struct wind_down_facts {
 void wind_down_begin(struct broker *broker);
 /* Call at the end of each turn. Returns true if the replica may close now. */
 bool wind_down_advance(struct broker *broker, struct wind_down_facts facts);
-/* Rejects the declined sends. Call it just before the listener and the connections close, in the
- * same turn. Harmless without a wind-down. */
+/* Rejects the declined sends, and closes their connections. Call it once the listeners have closed,
+ * so that no retry returns. Harmless without a wind-down. */
 void wind_down_end(struct broker *broker);
 
 /* Returns true if a request comes too late. The caller must then neither process it nor respond. */

@@ -365,6 +365,7 @@ void group_clients_close(struct group_host *host, void (*on_closed)(struct group
         listener_close(&clients->vip_listener);
         clients->vip_open = false;
     }
+    wind_down_end(&host->broker);
     LIST_FOREACH(at, &clients->connections)
     {
         conn_close_in_turn(CONTAINER_OF(at, struct client_conn, link)->conn, STATUS_SHUTTING_DOWN);

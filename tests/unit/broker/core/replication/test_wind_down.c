@@ -58,6 +58,7 @@ static void a_half_message_is_rejected_only_at_the_close(void **state)
     wind_down_end(scene->broker);
     expect_answer(scene->client, 1, RESPONSE_SERVICE_NOT_AVAILABLE);
     expect_silence(scene->client);
+    assert_true(scene->client->closed);
 }
 
 static void of_late_requests_only_a_send_gets_a_response(void **state)
