@@ -1,7 +1,8 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.List;
+import java.time.Duration;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.rocketmq.client.apis.*;
 import org.apache.rocketmq.client.apis.consumer.*;
@@ -17,22 +18,51 @@ public class GrpcLoad {
         return SDK.newMessageBuilder().setTopic(topic).setBody(body);
     }
 
+    static String body(MessageView message) {
+        return UTF_8.decode(message.getBody()).toString();
+    }
+
+    static void startPush(String way, String topic, ClientConfiguration configuration) throws Exception {
+        SDK.newPushConsumerBuilder().setClientConfiguration(configuration).setConsumerGroup(topic)
+            .setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL))
+            .setMessageListener(message -> {
+                Load.got(body(message), way);
+                return ConsumeResult.SUCCESS;
+            }).build();
+    }
+
+    static void startSimple(String topic, ClientConfiguration configuration) throws Exception {
+        var simple = SDK.newSimpleConsumerBuilder().setClientConfiguration(configuration)
+            .setConsumerGroup(topic + "-simple").setAwaitDuration(Duration.ofSeconds(5))
+            .setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL)).build();
+        Load.poll(() -> {
+            for (MessageView message : simple.receive(32, Duration.ofSeconds(10))) {
+                Load.got(body(message), "simple");
+                simple.ack(message);
+            }
+        });
+    }
+
     public static void main(String[] arguments) throws Exception {
         Load.exitOnError();
         String plain = arguments[1], keyed = arguments[2];
         var configuration = ClientConfiguration.newBuilder().setEndpoints(arguments[0])
             .setCredentialProvider(new StaticSessionCredentialsProvider(arguments[3], arguments[4]))
             .build();
+        String transactions = Objects.requireNonNullElse(Load.TRANSACTIONS, plain);
         Producer producer = SDK.newProducerBuilder().setClientConfiguration(configuration)
-            .setTopics(plain, keyed).setTransactionChecker(half -> OUTCOMES.getOrDefault(
-                UTF_8.decode(half.getBody()).toString(), TransactionResolution.UNKNOWN)).build();
-        for (String topic : List.of(plain, keyed)) {
-            SDK.newPushConsumerBuilder().setClientConfiguration(configuration).setConsumerGroup(topic)
-                .setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL))
-                .setMessageListener(message -> {
-                    System.out.println("got " + UTF_8.decode(message.getBody()));
-                    return ConsumeResult.SUCCESS;
-                }).build();
+            .setTopics(plain, keyed, transactions).setTransactionChecker(half -> {
+                System.out.println("checked " + body(half));
+                return OUTCOMES.getOrDefault(body(half), TransactionResolution.UNKNOWN);
+            }).build();
+        startPush("push", plain, configuration);
+        startPush("orderly", keyed, configuration);
+        for (String way : Load.WAYS) {
+            if (way.equals("commit")) {
+                startPush(way, transactions, configuration);
+            } else {
+                startSimple(plain, configuration);
+            }
         }
         Load.run(Map.of(
             "plain", (body, key) -> producer.send(message(plain, body).build()),
@@ -40,7 +70,8 @@ public class GrpcLoad {
             "transaction", (body, key) -> {
                 try {
                     Transaction transaction = producer.beginTransaction();
-                    producer.send(message(plain, body).build(), transaction);
+                    producer.send(message(transactions, body).build(), transaction);
+                    Load.work();
                     OUTCOMES.put(new String(body), TransactionResolution.COMMIT);
                     transaction.commit();
                 } finally {

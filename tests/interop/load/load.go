@@ -12,6 +12,19 @@ import (
 
 const keys = 6
 
+// This variable and LOAD_WAYS are set only by AllWays in testkit/scenarios/acts_clients.py.
+var transactions = os.Getenv("LOAD_TRANSACTIONS")
+
+func pauseOf(stream string) time.Duration {
+	switch {
+	case transactions == "":
+		return 100 * time.Millisecond
+	case stream == "transaction":
+		return 10 * time.Millisecond
+	}
+	return 250 * time.Millisecond
+}
+
 type sender func(body []byte, key string) error
 
 func must(err error) {
@@ -31,7 +44,7 @@ func run(senders map[string]sender) {
 		go func(stream string, send sender) {
 			defer running.Done()
 			for number := 0; !stop.Load(); number++ {
-				time.Sleep(100 * time.Millisecond)
+				time.Sleep(pauseOf(stream))
 				body := fmt.Sprint(stream, ":", number)
 				fmt.Println("sending", body)
 				if err := send([]byte(body), fmt.Sprint("key", number%keys)); err != nil {

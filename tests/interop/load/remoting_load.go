@@ -7,6 +7,8 @@ import (
 	"os"
 	"sort"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/consumer"
@@ -19,11 +21,41 @@ var (
 	user     = primitive.Credentials{AccessKey: os.Args[4], SecretKey: os.Args[5]}
 )
 
-func consume(_ context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
+func report(way string, messages []*primitive.MessageExt) {
 	for _, message := range messages {
-		fmt.Println("got", string(message.Body))
+		fmt.Println("got", string(message.Body), way)
 	}
-	return consumer.ConsumeSuccess, nil
+}
+
+func consumerOptions(group string) []consumer.Option {
+	return []consumer.Option{consumer.WithNsResolver(resolver), consumer.WithCredentials(user),
+		consumer.WithGroupName(group)}
+}
+
+func startPush(way, group, topic string, more ...consumer.Option) {
+	push, err := rocketmq.NewPushConsumer(append(consumerOptions(group), more...)...)
+	must(err)
+	must(push.Subscribe(topic, consumer.MessageSelector{},
+		func(_ context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
+			report(way, messages)
+			return consumer.ConsumeSuccess, nil
+		}))
+	must(push.Start())
+}
+
+func startPull(group, topic string) {
+	pull, err := rocketmq.NewPullConsumer(consumerOptions(group)...)
+	must(err)
+	must(pull.Subscribe(topic, consumer.MessageSelector{}))
+	must(pull.Start())
+	go func() {
+		for {
+			if batch, err := pull.Poll(context.Background(), 5*time.Second); err == nil {
+				report("pull", batch.GetMsgList())
+				pull.ACK(context.Background(), batch, consumer.ConsumeSuccess)
+			}
+		}
+	}()
 }
 
 // The client can reverse its list of broker groups whenever a route changes, which would move keys.
@@ -36,17 +68,25 @@ func (selector sorted) Select(message *primitive.Message, queues []*primitive.Me
 	return selector.inner.Select(message, own, last)
 }
 
-func start(topic string, keyed bool) sender {
-	push, err := rocketmq.NewPushConsumer(consumer.WithNsResolver(resolver), consumer.WithCredentials(user),
-		consumer.WithGroupName(topic), consumer.WithConsumerOrder(keyed))
-	must(err)
-	must(push.Subscribe(topic, consumer.MessageSelector{}, consume))
-	must(push.Start())
-	options := []producer.Option{producer.WithNsResolver(resolver), producer.WithCredentials(user),
+func producerOptions(topic string) []producer.Option {
+	return []producer.Option{producer.WithNsResolver(resolver), producer.WithCredentials(user),
 		producer.WithGroupName(topic + "-producers")}
+}
+
+func check(result *primitive.SendResult, err error) error {
+	if err == nil && result.Status != primitive.SendOK {
+		return fmt.Errorf("status %d", result.Status)
+	}
+	return err
+}
+
+func start(topic string, keyed bool) sender {
+	way, options := "push", producerOptions(topic)
 	if keyed {
+		way = "orderly"
 		options = append(options, producer.WithQueueSelector(sorted{producer.NewHashQueueSelector()}))
 	}
+	startPush(way, topic, topic, consumer.WithConsumerOrder(keyed))
 	client, err := rocketmq.NewProducer(options...)
 	must(err)
 	must(client.Start())
@@ -55,14 +95,58 @@ func start(topic string, keyed bool) sender {
 		if keyed {
 			message.WithShardingKey(key)
 		}
-		result, err := client.SendSync(context.Background(), message)
-		if err == nil && result.Status != primitive.SendOK {
-			return fmt.Errorf("status %d", result.Status)
+		return check(client.SendSync(context.Background(), message))
+	}
+}
+
+// The outcomes of local transactions, by body.
+type ledger struct{ sync.Map }
+
+func (outcomes *ledger) ExecuteLocalTransaction(half *primitive.Message) primitive.LocalTransactionState {
+	time.Sleep(80 * time.Millisecond)
+	outcomes.Store(string(half.Body), primitive.CommitMessageState)
+	return primitive.CommitMessageState
+}
+
+func (outcomes *ledger) CheckLocalTransaction(half *primitive.MessageExt) primitive.LocalTransactionState {
+	fmt.Println("checked", string(half.Body))
+	if outcome, known := outcomes.Load(string(half.Body)); known {
+		return outcome.(primitive.LocalTransactionState)
+	}
+	return primitive.UnknowState
+}
+
+func startTransactions(topic string) sender {
+	outcomes := &ledger{}
+	client, err := rocketmq.NewTransactionProducer(outcomes, producerOptions(topic)...)
+	must(err)
+	must(client.Start())
+	return func(body []byte, _ string) error {
+		defer outcomes.LoadOrStore(string(body), primitive.RollbackMessageState)
+		result, err := client.SendMessageInTransaction(context.Background(), primitive.NewMessage(topic, body))
+		if err != nil {
+			return err
 		}
-		return err
+		return check(result.SendResult, nil)
 	}
 }
 
 func main() {
-	run(map[string]sender{"plain": start(os.Args[2], false), "keyed": start(os.Args[3], true)})
+	plain, senders := os.Args[2], map[string]sender{}
+	if transactions != "" {
+		// First, because only the first producer of a process gets check-backs.
+		senders["transaction"] = startTransactions(transactions)
+	}
+	for _, way := range strings.Fields(os.Getenv("LOAD_WAYS")) {
+		switch way {
+		case "commit":
+			startPush(way, transactions, transactions)
+		case "broadcast":
+			startPush(way, plain+"-broadcast", plain, consumer.WithConsumerModel(consumer.BroadCasting))
+		case "pull":
+			startPull(plain+"-pull", plain)
+		}
+	}
+	senders["plain"], senders["keyed"] = start(plain, false), start(os.Args[3], true)
+	run(senders)
 }

@@ -54,8 +54,8 @@ class Host:
         self.network = network
         self.name = name
         self.address = None
-        self.environment = {"PATH": f"{os.path.abspath(BINARIES)}:{os.environ['PATH']}",
-                            **servers.SANITIZER_OPTIONS}
+        self.environment = dict(servers.SANITIZER_OPTIONS)
+        self.install(BINARIES)
         state = Path(network.directory, f"{name}.state")
         (state / "raftmq/nameserver").mkdir(parents=True)
         script = ('mount --bind hosts /etc/hosts; mount --bind nsswitch.conf /etc/nsswitch.conf;'
@@ -67,6 +67,10 @@ class Host:
             raise unittest.SkipTest("network namespaces need root")
         self.pid = holder.pid
         self.prefix = ["nsenter", f"--target={self.pid}", "--net", "--mount"]
+
+    def install(self, programs):
+        """Later commands take raftmq's programs from that folder."""
+        self.environment["PATH"] = f"{os.path.abspath(programs)}:{os.environ['PATH']}"
 
     def attempt(self, *command, text=""):
         signed = {"RAFTMQ_CREDENTIALS_FILE": self.network.credentials}

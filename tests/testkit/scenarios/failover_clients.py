@@ -139,24 +139,26 @@ class Application(History):
     It has a push consumer of the first topic and an orderly one of the second, in groups named like
     them. Each stream sends synchronously, pauses for 100 ms, and repeats no failed send. The first
     line of input starts the streams and the second stops them. It prints `state ready|stopped`,
-    `sending BODY`, `sent BODY`, `failed BODY ERROR` and `got BODY`."""
+    `sending BODY`, `sent BODY`, `failed BODY ERROR`, `checked BODY` and `got BODY [WAY]`."""
 
     def __init__(self, name):
         super().__init__(["plain", "keyed", *(["transaction"] if "java" in name else [])])
         self.name = name
         self.command = program(name)
         self.topics = {stream: f"{name.replace('.', '')}-{stream}" for stream in ("plain", "keyed")}
+        self.environment = {}
         self.state = self.process = None
 
     def launch(self, host, address):
         home = Path(host.network.directory, self.name)
         home.mkdir(exist_ok=True)
-        environment = sdk_environment(home) | {"JDK_JAVA_OPTIONS": f"-Duser.home={home}"}
+        environment = sdk_environment(home) | self.environment | {
+            "JDK_JAVA_OPTIONS": f"-Duser.home={home}"}
         with Path(f"{home}.log").open("ab") as log:
             self.process = host.network.stack.enter_context(subprocess.Popen(
-                [*host.prefix, *self.command, address, *self.topics.values(), USER,
-                 secret_of(USER)], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                stderr=log, text=True))
+                [*host.prefix, *self.command, address, self.topics["plain"], self.topics["keyed"],
+                 USER, secret_of(USER)], env=environment, stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE, stderr=log, text=True))
         reader = threading.Thread(target=self._read, args=(self.process,))
         reader.start()
         host.network.stack.callback(reader.join)

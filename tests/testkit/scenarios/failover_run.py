@@ -80,9 +80,17 @@ class Run:
         self.timeout = timeout
         self.numbers = itertools.count()
 
+    def _streams(self, application, _group):
+        """Those whose topics are on that broker group."""
+        return list(application.topics)
+
+    def _create(self, application):
+        for stream, topic in application.topics.items():
+            self.site.create(topic, stream == "keyed")
+
     def _probe_group(self, group):
         probes = [(each, stream, f"probe:{next(self.numbers)}")
-                  for each in self.applications for stream in each.topics]
+                  for each in self.applications for stream in self._streams(each, group)]
 
         def stored():
             with self.site.connect(self.site.leader(group)[1], 3) as leader:
@@ -104,14 +112,13 @@ class Run:
     def _launched(self, application):
         """On a busy machine, a cold SDK can miss its own deadline for starting."""
         if application.process is None or application.process.poll() is not None:
-            application.launch(self.site.client, self.site.address_for(application.name))
+            application.launch(self.site.application_host, self.site.address_for(application.name))
         return application.state == "ready"
 
     def start(self):
         self.site.start()
         for each in self.applications:
-            for stream, topic in each.topics.items():
-                self.site.create(topic, stream == "keyed")
+            self._create(each)
         for each in self.applications:
             wait_for(each.name, lambda each=each: self._launched(each), START_SECONDS)
         # A new consumer group skips what was sent before its first request.
@@ -150,10 +157,12 @@ class Run:
               f"back in {end - lifted:.1f} s", *sorted(set(stuck)), file=sys.stderr)
         return Fault(kind, start, end, probes, stuck, (before, lifted))
 
-    def _stored(self, application):
-        for group, topic in itertools.product(self.site.groups, application.topics.values()):
+    def _stored(self, application, groups=None):
+        for group in groups or self.site.groups:
             with self.site.connect(self.site.leader(group)[1]) as leader:
-                yield from (each.body.decode() for each in remoting.read_queue(leader, topic, 0))
+                for stream in self._streams(application, group):
+                    queue = remoting.read_queue(leader, application.topics[stream], 0)
+                    yield from (each.body.decode() for each in queue)
 
     def finish(self, faults):
         for each in self.applications:

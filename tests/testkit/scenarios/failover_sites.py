@@ -9,8 +9,9 @@ from tests.testkit.apache import apache_sources
 from tests.testkit.cluster import wait_for
 from tests.testkit.clusters.secured import Signed, secret_of
 from tests.testkit.codes import Request
+from tests.testkit.containers.manifests import HAPROXY
 from tests.testkit.hosts import floating
-from tests.testkit.hosts.network import require
+from tests.testkit.hosts.network import PUBLIC, require
 from tests.testkit.scenarios.failover_clients import CROWDED, GRPC, REMOTING, USER
 
 FAULTS = ("silent", "frozen", "kill")
@@ -24,7 +25,7 @@ class Site:
         require("nft")
         self.network = network
         self.nodes = [network.add(f"mq{number}") for number in (1, 2, 3)]
-        self.client = network.add("client")
+        self.client = self.application_host = network.add("client")
         self.processes = {}
         self.down = None
         network.namesrv = self.addresses(9876)
@@ -113,7 +114,13 @@ class Direct(Site):
         self.client.cli("acl", "grant", USER, "Pub,Sub", "Topic:*", "Group:*")
 
     def start_node(self, node):
-        return [self.network.start_nameserver(node), self.network.start_broker(node, *self.options)]
+        return [self.start_nameserver(node), self.start_broker(node)]
+
+    def start_nameserver(self, node):
+        return self.network.start_nameserver(node)
+
+    def start_broker(self, node):
+        return self.network.start_broker(node, *self.options)
 
     def wait_healthy(self):
         self.client.wait_healthy()
@@ -121,10 +128,21 @@ class Direct(Site):
     def restart(self, node):
         """As the guide describes it."""
         self.client.cli("node", "drain", node.name, "--wait")
+        self.restart_undrained(node)
+
+    def restart_undrained(self, node):
         self.processes[node][1].terminate()
         self.processes[node][1].wait()
-        self.processes[node][1] = self.network.start_broker(node, *self.options)
+        self.processes[node][1] = self.start_broker(node)
         self.wait_healthy()
+
+    def restart_nameserver(self, node):
+        self.processes[node][0].terminate()
+        self.processes[node][0].wait()
+        self.processes[node][0] = self.start_nameserver(node)
+        status = ("raftmq", "cluster", "status", "-n", f"{node.address}:9876")
+        wait_for("the nameserver's routes", lambda: all(
+            group in self.client.attempt(*status).stdout for group in self.groups), START_SECONDS)
 
     def create(self, topic, orderly):
         self.client.create_topic(topic)
@@ -164,6 +182,56 @@ class Balanced(Direct):
                         for n, to in enumerate(targets))
         self.client.run("nft", "flush ruleset; table ip balancer { chain output {"
                         f" type nat hook output priority -100; {rules} }}; }}")
+
+
+class BehindHaproxy(Direct):
+    """The shipped configuration as `stableAddress`. It has no port for gRPC."""
+
+    options = (*Direct.options, "-sstableAddress=proxy")
+
+    def __init__(self, network):
+        require("haproxy", "ss")
+        super().__init__(network)
+        self.proxy = network.add("proxy")
+
+    def start(self):
+        self.proxy.start("haproxy", "-db", "-n", "1000", "-f", HAPROXY)
+        super().start()
+
+    def leader(self, group):
+        """Routes do not name it, and any replica will do."""
+        return self.nodes[0], f"{self.nodes[0].address}:{10911 + 10 * self.groups.index(group)}"
+
+    def victim(self, number):
+        """The node with most of that broker group's busy connections."""
+        port = 10911 + 10 * (number % len(self.groups))
+        sockets = self.proxy.run("ss", "-HOtni", "state", "established", "dport", "=", f":{port}")
+        busy = [line for line in sockets.splitlines() if not re.search(r"lastsnd:\d{3}", line)]
+        return max(self.nodes, key=lambda node: sum(f"{node.address}:" in line for line in busy))
+
+
+class Mapped(Direct):
+    """Applications are outside, and reach only the mapped ports that `externalAddress` names."""
+
+    def __init__(self, network):
+        super().__init__(network)
+        self.application_host = network.add_outside({
+            self._mapped(node, port): f"{node.address}:{port}"
+            for node in self.nodes for port in (8081, 9877, 10911, 10921, 10931)})
+
+    def _mapped(self, node, port):
+        return port + 10000 * (1 + self.nodes.index(node))
+
+    def start_nameserver(self, node):
+        return self.network.start_nameserver(node, "-sexternalListenPort=9877")
+
+    def start_broker(self, node):
+        return self.network.start_broker(
+            node, *self.options, f"-sexternalAddress={PUBLIC}:{self._mapped(node, 10911)}")
+
+    def address_for(self, client):
+        port = 8081 if client in GRPC else 9877
+        return ";".join(f"{PUBLIC}:{self._mapped(node, port)}" for node in self.nodes)
 
 
 class Floating(Direct):
