@@ -53,6 +53,8 @@ bool recall_is_in_doubt(const struct broker *broker, uint64_t position);
 /* Whether this broker group has copied all items of the cluster record. False if the cluster has no
  * record. */
 bool record_is_current(const struct broker *broker);
+/* Whether this replica may have missed changes of users or deletions of topics. */
+bool catch_up_is_behind(const struct broker *broker);
 
 /* --- Tiering: without packs, a scan is a plain read and there is nothing to fetch ----------- */
 

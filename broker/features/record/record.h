@@ -10,6 +10,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/config/overrides.h"
+#include "broker/core/hooks.h"
 #include "broker/core/service.h"
 #include "common/remoting/json_text.h"
 
@@ -42,8 +43,6 @@ void roster_put(const struct broker *broker, struct json_writer *json);
 
 /* --- A replica that has been away (requests/catch_up.h) -------------------------------------- */
 
-/* Whether this replica may have missed changes of users or deletions of topics. */
-bool catch_up_is_behind(const struct broker *broker);
 /* Call when the host has opened the state machine from a checkpoint. A broker group's replica then
  * counts as behind until it has caught up. */
 void catch_up_begin(struct broker *broker);
