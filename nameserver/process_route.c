@@ -79,8 +79,6 @@ enum status nameserver_cluster_info(struct request *request)
     if (command_find(request->command, FIELD_SERVING, &(struct slice){0})) {
         command_add(request->response, FIELD_SERVING, slice_text("true"));
         route_table_serving(request->nameserver->routes, view, &request->nameserver->body);
-    } else if (command_find(request->command, FIELD_KEPT, &(struct slice){0})) {
-        route_table_kept(request->nameserver->routes, view, &request->nameserver->body);
     } else {
         route_table_clusters(request->nameserver->routes, view, &request->nameserver->body);
     }

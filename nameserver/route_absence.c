@@ -43,6 +43,36 @@ static void set_missed(struct route_table *table, struct broker *broker, uint64_
     broker->search.missed_ms = missed_ms;
 }
 
+static bool names(struct slice roster, struct slice name)
+{
+    struct slice item;
+    for (size_t i = 0; i < BROKERS_MAX && config_next_item(&roster, ';', &item); i++) {
+        if (slice_equals(item, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A silent group has ended if a group that used to name it no longer does, as in a cluster that was
+ * wiped. Another group's roster says nothing, since it may be of another cluster. */
+static void replace_roster(struct route_table *table, struct broker *leader, struct slice roster)
+{
+    struct slice rest = buf_slice(&leader->roster);
+    struct slice name;
+    if (roster.size == 0 || slice_equals(roster, rest)) {
+        return;
+    }
+    for (size_t i = 0; i < BROKERS_MAX && config_next_item(&rest, ';', &name); i++) {
+        struct broker *broker = route_find_broker(table, name);
+        if (broker != NULL && broker->address_count == 0 && !names(roster, name)) {
+            route_set_standing(table, broker, GROUP_UNKNOWN);
+        }
+    }
+    buf_clear(&leader->roster);
+    buf_put_slice(&leader->roster, roster);
+}
+
 static void take_roster(struct route_table *table, const struct registration *leader,
                         enum standing newcomer, uint64_t now_ms)
 {
@@ -66,6 +96,7 @@ void route_absence_register(struct route_table *table, struct broker *broker,
                             const struct registration *registration, uint64_t now_ms)
 {
     bool keeps = registration->replicas.size > 0;
+    table->attended_ms = now_ms;
     if (keeps) {
         buf_clear(&broker->replicas);
         buf_put_slice(&broker->replicas, registration->replicas);
@@ -81,7 +112,20 @@ void route_absence_register(struct route_table *table, struct broker *broker,
     route_set_standing(table, broker, keeps ? GROUP_KEPT : GROUP_PLAIN);
     set_missed(table, broker, 0);
     broker->search = (struct search){0};
+    replace_roster(table, broker, registration->roster);
     take_roster(table, registration, newcomer, now_ms);
+}
+
+void route_absence_expire(struct route_table *table, uint64_t now_ms)
+{
+    if (table->addresses.count > 0) {
+        table->attended_ms = now_ms;
+    } else if (now_ms - table->attended_ms >= DESERTED_MS) {
+        MAP_FOREACH(node, &table->brokers)
+        {
+            route_set_standing(table, CONTAINER_OF(node, struct broker, node), GROUP_UNKNOWN);
+        }
+    }
 }
 
 void route_table_leave(struct route_table *table, struct slice name)

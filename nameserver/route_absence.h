@@ -16,6 +16,8 @@
 enum {
     GONE_MS = 5000,          /* Longer than broker groups that restart together lie apart. */
     SEARCH_PERIOD_MS = 1000, /* The least time between two searches for a group. */
+    /* With no broker registered for this long, routes may be outdated, and are forgotten. */
+    DESERTED_MS = 120 * 1000,
 };
 
 /* A search that is to begin. Borrowed during the callback. */

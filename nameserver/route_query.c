@@ -211,7 +211,7 @@ static void encode_clusters(const struct route_table *table, enum route_view vie
     MAP_FOREACH(node, &table->brokers)
     {
         const struct broker *broker = CONTAINER_OF(node, struct broker, node);
-        if (is_listed(broker, listing, broker->ordered_count > 0)) {
+        if (broker->address_count > 0) {
             info.brokers[info.broker_count++] = broker_data_of(broker, view, listing, &arena);
         }
     }
@@ -227,11 +227,6 @@ void route_table_clusters(const struct route_table *table, enum route_view view,
 void route_table_serving(const struct route_table *table, enum route_view view, struct buf *out)
 {
     encode_clusters(table, view, LIST_SERVING, out);
-}
-
-void route_table_kept(const struct route_table *table, enum route_view view, struct buf *out)
-{
-    encode_clusters(table, view, LIST_KEPT, out);
 }
 
 void route_table_members(const struct route_table *table, enum route_view view,

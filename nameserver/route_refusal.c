@@ -8,7 +8,11 @@
 
 #include <inttypes.h>
 
-enum { FALLBACK_MS = 2000 };
+enum {
+    FALLBACK_MS = 2000,
+    /* A client's periodic request has no fallback, so a pause this long ends the count of them. */
+    BURST_MS = 200,
+};
 
 /* A producer that got no route asks for the template's next, and would choose among its queues. */
 static bool may_fall_back(const struct connection *connection, uint64_t now_ms)
@@ -47,6 +51,12 @@ bool route_refusal_takes(struct connection *connection, const struct command *co
     }
     if (missing != NULL) {
         ASSERT(name_set(&nameserver->refusals.missing, slice_text(missing)));
+    }
+    if (falls_back) {
+        connection->fallbacks -= connection->fallbacks > 0;
+    } else {
+        bool in_burst = now_ms - connection->refused_ms < BURST_MS;
+        connection->fallbacks = in_burst ? connection->fallbacks + 1 : 1;
         connection->refused_ms = now_ms;
     }
     nameserver->refusals.count++;
@@ -54,6 +64,10 @@ bool route_refusal_takes(struct connection *connection, const struct command *co
     // one for the topic. An agent passes its clients' language on, but makes other requests too.
     if (command->language != LANGUAGE_GO || connection->use == USE_OTHER) {
         reject(connection, command);
+    }
+    // None of its threads is between its two requests now, and a busy producer never pauses.
+    if (falls_back && connection->fallbacks == 0 && connection->use != USE_OTHER) {
+        conn_close(connection->conn, STATUS_OK);
     }
     nameserver->refusals.has_clients = true;
     return true;

@@ -567,6 +567,7 @@ static void free_broker(struct route_table *table, struct broker *broker)
     route_set_standing(table, broker, GROUP_PLAIN); // Its entries point at it, and go.
     map_remove(&table->brokers, &broker->node);
     buf_close(&broker->replicas);
+    buf_close(&broker->roster);
     free(broker->lapsed);
     free(broker);
 }
@@ -640,6 +641,7 @@ void route_table_expire(struct route_table *table, uint64_t now_ms)
         }
         lose_address(table, address);
     }
+    route_absence_expire(table, now_ms);
     MAP_FOREACH(node, &table->brokers)
     {
         struct broker *broker = CONTAINER_OF(node, struct broker, node);

@@ -148,9 +148,6 @@ void route_table_clusters(const struct route_table *table, enum route_view view,
 /* The same, with only masters and the followers that pass requests on to one. */
 void route_table_serving(const struct route_table *table, enum route_view view, struct buf *out);
 
-/* The same, with the silent broker groups that any route keeps. */
-void route_table_kept(const struct route_table *table, enum route_view view, struct buf *out);
-
 /* False if no broker has had a master for LEADERLESS_MS, as of the last route_table_expire(), or
  * ever. */
 bool route_table_knows_leader(const struct route_table *table);

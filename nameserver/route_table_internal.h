@@ -18,6 +18,7 @@ struct route_table {
     uint64_t group_changes;
     size_t unsure_count; /* Brokers that are GROUP_AWAITED or GROUP_DOUBTED. */
     uint64_t scout_turn;
+    uint64_t attended_ms; /* When it was last seen to have an address. */
     uint64_t led_ms;      /* When a broker was last seen to have a master. */
     uint64_t contact_ms;  /* Of the last registration that was not cut off, */
     bool contact_doubted; /* and whether one that was has come since. */
@@ -71,6 +72,7 @@ struct broker {
     enum standing standing;
     struct search search;
     struct buf replicas;        /* As its last registration stated. */
+    struct buf roster;          /* The last that its leaders have stated. */
     struct data_version topics; /* Of its entries. */
     size_t ordered_count;       /* Of its entries. */
     uint64_t named_until_ms;    /* It is remembered until then, because a roster has named it. */
@@ -145,6 +147,8 @@ void route_copy_address(struct address **copy, const struct address *address);
 
 /* Also drops the entries of a broker that has no address and is not kept. */
 void route_set_standing(struct route_table *table, struct broker *broker, enum standing standing);
+/* Call after addresses have expired. */
+void route_absence_expire(struct route_table *table, uint64_t now_ms);
 /* Call for each accepted registration, before its topics are merged. */
 void route_absence_register(struct route_table *table, struct broker *broker,
                             const struct registration *registration, uint64_t now_ms);

@@ -98,8 +98,6 @@ enum { WITHDRAW_GRACE_MAX_S = 86400 };
 /* In the same request: only masters, and followers that pass requests on to one. A nameserver that
  * complies repeats the field in its response. */
 #define FIELD_SERVING "raftmqServing"
-/* In the same request: also the silent broker groups that routes keep. */
-#define FIELD_KEPT "raftmqKept"
 /* In GET_ROUTEINFO_BY_TOPIC: only the broker groups that are registered, even if some are missing.
  */
 #define FIELD_REGISTERED "raftmqRegistered"

@@ -263,7 +263,6 @@ void catalog_refresh(struct catalog *catalog)
         catalog->refresh_ms = UINT64_MAX;
         follow_nameservers(catalog);
         draft_init(&draft, REQUEST_GET_BROKER_CLUSTER_INFO);
-        draft_flag(&draft, FIELD_KEPT, true);
         link_request(&catalog->nameservers.link, &draft, REFRESH_TIMEOUT_MS, on_cluster_info,
                      catalog);
     }

@@ -75,7 +75,16 @@ class Refusal(unittest.TestCase):
                  for topic in ("T", "TBW102", "Ordered", "TBW102")]
         self.assertEqual(codes, [0, 0, Response.SYSTEM_BUSY, Response.SYSTEM_BUSY])
         self.assertEqual(client.socket.recv(1), b"")
+        self.check_that_a_busy_producer_is_sent_on()
         self.check_that_go_gets_no_error()
+
+    def check_that_a_busy_producer_is_sent_on(self):
+        client = self.connect()
+        for topic in ("Ordered", "Ordered", "TBW102", "TBW102"):  # Two threads send at once.
+            client.send_raw(encode(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": topic}))
+        self.assertEqual([client.receive().code for _ in range(4)], [Response.SYSTEM_BUSY] * 4)
+        with self.assertRaises(ConnectionError):
+            client.invoke(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": "Ordered"}, expect=None)
 
     def check_that_go_gets_no_error(self):
         client = self.connect()

@@ -244,7 +244,7 @@ static void apache_brokers_go_at_once_and_outlive_a_dead_cluster(void **state)
     assert_string_equal(masters("Plain"), "x");
 }
 
-static void lists_for_tools_and_gateways_differ(void **state)
+static void lists_for_tools_have_only_registered_groups(void **state)
 {
     (void)state;
     struct buf out = {0};
@@ -252,9 +252,35 @@ static void lists_for_tools_and_gateways_differ(void **state)
     route_table_clusters(table, VIEW_DIRECT, &out);
     assert_true(route_table_registered_route(table, VIEW_DIRECT, S("Plain"), S(""), &out));
     assert_null(strstr(buf_text(&out), "\"b\""));
-    route_table_kept(table, VIEW_DIRECT, &out);
-    assert_non_null(strstr(buf_text(&out), "{\"0\":\"b\"}"));
     buf_close(&out);
+}
+
+static void a_silent_group_leaves_with_the_roster_that_named_it(void **state)
+{
+    (void)state;
+    struct registration stranger = leader("x");
+    struct registration a = leader("a");
+    b_falls_silent();
+    stranger.roster = S("x;");
+    enter(stranger);
+    a.roster = S(""); // A leader of release 0.7.
+    enter(a);
+    assert_string_equal(masters("Ordered"), "abx");
+    a.roster = S("a;");
+    enter(a);
+    assert_string_equal(masters("Ordered"), "ax");
+}
+
+static void a_nameserver_that_no_broker_uses_forgets_its_routes(void **state)
+{
+    (void)state;
+    b_falls_silent();
+    pass(LEASE_MS + DESERTED_MS - 1000, NULL, SIGHTING_NO_ANSWER, leader("b"));
+    assert_string_equal(masters("Ordered"), "ab");
+    pass(2000, NULL, SIGHTING_NO_ANSWER, leader("b"));
+    assert_string_equal(masters("Ordered"), "");
+    enter(leader("a"));
+    assert_string_equal(masters("Ordered"), "?");
 }
 
 static void a_silent_group_keeps_its_stable_and_external_addresses(void **state)
@@ -287,7 +313,9 @@ int main(void)
         TEST(a_wiped_group_brings_no_old_topics),
         TEST(a_group_whose_address_another_has_taken_leaves),
         TEST(apache_brokers_go_at_once_and_outlive_a_dead_cluster),
-        TEST(lists_for_tools_and_gateways_differ),
+        TEST(lists_for_tools_have_only_registered_groups),
+        TEST(a_silent_group_leaves_with_the_roster_that_named_it),
+        TEST(a_nameserver_that_no_broker_uses_forgets_its_routes),
         TEST(a_silent_group_keeps_its_stable_and_external_addresses),
     };
     return cmocka_run_group_tests_name("route_absence", tests, NULL, NULL);
