@@ -73,16 +73,16 @@ static void replace_roster(struct route_table *table, struct broker *leader, str
     buf_put_slice(&leader->roster, roster);
 }
 
-static void take_roster(struct route_table *table, const struct registration *leader,
+static void take_roster(struct route_table *table, const struct registration *replica,
                         enum standing newcomer, uint64_t now_ms)
 {
-    struct slice rest = leader->roster;
+    struct slice rest = replica->roster;
     struct slice name;
     for (size_t i = 0; i < BROKERS_MAX && config_next_item(&rest, ';', &name); i++) {
         struct broker *broker = route_find_broker(table, name);
         if (broker == NULL && route_text_valid(name) && table->brokers.count < BROKERS_MAX) {
             broker = route_take_broker(table, name);
-            (void)name_set(&broker->cluster, leader->cluster); // Its size was checked.
+            (void)name_set(&broker->cluster, replica->cluster); // Its size was checked.
         }
         if (broker != NULL) {
             broker->named_until_ms = now_ms + BROKER_MEMORY_MS;
@@ -104,6 +104,10 @@ void route_absence_register(struct route_table *table, struct broker *broker,
     if (registration->id != 0) {
         if (keeps && broker->standing == GROUP_UNKNOWN) {
             route_set_standing(table, broker, GROUP_AWAITED);
+        }
+        // A search may bring this group's topics before any leader has named the other groups.
+        if (broker->standing == GROUP_AWAITED) {
+            take_roster(table, registration, GROUP_AWAITED, now_ms);
         }
         return;
     }

@@ -5,7 +5,7 @@
  * - A scout, which is any registered replica that is with its majority, looks for the group and
  *   brings its topics. If scouts find no replica for GONE_MS, the group is gone, and leaves the
  *   routes of all topics that are neither ordered nor FIFO.
- * - A route is withheld while it may lack the queues of a group that a leader has named.
+ * - A route is withheld while it may lack the queues of a group that a replica has named.
  *
  * This applies to raftmq groups that state FIELD_REPLICAS. Pure, like route_table.h. */
 #ifndef NAMESERVER_ROUTE_ABSENCE_H

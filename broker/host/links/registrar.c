@@ -519,7 +519,7 @@ struct registration {
     struct buf body;
     struct buf texts;
     struct buf replicas;
-    struct buf roster; /* Empty unless it leads. */
+    struct buf roster;
     struct told told;
 };
 
@@ -546,8 +546,8 @@ static void registration_open(struct registrar *registrar, struct topic_tables *
         command_add(request, FIELD_CUT_OFF, slice_text("true"));
     }
     known_groups_put_replicas(broker, &out->replicas);
+    known_groups_put_roster(broker, &out->roster);
     if (broker_leads(broker)) {
-        known_groups_put_roster(broker, &out->roster);
         command_add_i64(request, FIELD_APPLIED,
                         (int64_t)broker->ports->applied_index(broker->ports->context), &out->texts);
     }

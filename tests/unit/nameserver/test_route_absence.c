@@ -271,6 +271,20 @@ static void a_silent_group_leaves_with_the_roster_that_named_it(void **state)
     assert_string_equal(masters("Ordered"), "ax");
 }
 
+static void a_follower_names_the_groups_before_a_search_brings_its_topics(void **state)
+{
+    (void)state;
+    struct registration follower = leader("a");
+    follower.id = 2;
+    pass(SEARCH_PERIOD_MS, &follower, SIGHTING_NO_ANSWER, leader("a"));
+    route_table_search(table, now_ms + SEARCH_PERIOD_MS, on_search, NULL);
+    const struct registration found = leader("a");
+    route_table_found(table, S("a"), SIGHTING_NEWER, &found, now_ms + SEARCH_PERIOD_MS);
+    assert_string_equal(masters("Plain"), "?");
+    enter(leader("b"));
+    assert_string_equal(masters("Plain"), "ab");
+}
+
 static void a_nameserver_that_no_broker_uses_forgets_its_routes(void **state)
 {
     (void)state;
@@ -315,6 +329,7 @@ int main(void)
         TEST(apache_brokers_go_at_once_and_outlive_a_dead_cluster),
         TEST(lists_for_tools_have_only_registered_groups),
         TEST(a_silent_group_leaves_with_the_roster_that_named_it),
+        TEST(a_follower_names_the_groups_before_a_search_brings_its_topics),
         TEST(a_nameserver_that_no_broker_uses_forgets_its_routes),
         TEST(a_silent_group_keeps_its_stable_and_external_addresses),
     };
