@@ -61,12 +61,15 @@ void wind_down_end(struct broker *broker)
     struct buf *declined = &broker->wind_down.declined;
     const struct declined_send *sends = (const struct declined_send *)declined->data;
     size_t count = declined->size / sizeof *sends;
+    bool has_successor =
+        broker->state.leader_id != 0 && broker->state.leader_id != broker->self->id;
     for (size_t i = 0; i < count; i++) {
-        // GO_AWAY costs the client no attempt, so it also saves a send that has only one.
-        if (sends[i].knows_go_away) {
-            handover_reply_go_away(broker, &sends[i].to, "this node is shutting down");
-        } else {
+        // GO_AWAY costs the client no attempt, so it also saves a send that has only one. But it
+        // ties the send to this broker group, whereas the close alone takes it to another.
+        if (!sends[i].knows_go_away) {
             broker_reply_status(broker, &sends[i].to, STATUS_SHUTTING_DOWN, NULL);
+        } else if (has_successor) {
+            handover_reply_go_away(broker, &sends[i].to, "this node is shutting down");
         }
     }
     // The host closes many connections over several turns, which would let the retries in.

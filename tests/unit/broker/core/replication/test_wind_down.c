@@ -82,8 +82,19 @@ static void a_client_that_knows_go_away_gets_that(void **state)
     scene->client->version = JAVA_5_5_0;
     send_half(scene->client, "late", "");
     expect_silence(scene->client);
+    scene->broker->state.leader_id = scene->broker->self->id + 1;
     wind_down_end(scene->broker);
     expect_answer(scene->client, 1, RESPONSE_GO_AWAY);
+}
+
+static void go_away_needs_a_successor(void **state)
+{
+    struct scene *scene = *state;
+    scene->client->version = JAVA_5_5_0;
+    send_half(scene->client, "late", "");
+    wind_down_end(scene->broker);
+    expect_silence(scene->client);
+    assert_true(scene->client->closed);
 }
 
 static void a_client_that_has_left_is_skipped(void **state)
@@ -119,6 +130,7 @@ int main(void)
         TEST(a_half_message_is_rejected_only_at_the_close),
         TEST(of_late_requests_only_a_send_gets_a_response),
         TEST(a_client_that_knows_go_away_gets_that),
+        TEST(go_away_needs_a_successor),
         TEST(a_client_that_has_left_is_skipped),
         TEST(declined_sends_are_bounded),
     };
