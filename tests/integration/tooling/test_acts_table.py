@@ -21,12 +21,20 @@ def table(figures=()):
 
 
 @pytest.mark.parametrize(("cell", "baseline", "tolerated"), [
-    (FAILED, 0, 2), (FAILED, 10, 22), (MOVED, 0, 0), (Cell("stop", "go", "delivery pause"), 2, 8),
+    (FAILED, 0, 2), (Cell("stop", "go", "failed keyed"), 10, 22), (MOVED, 0, 0),
+    (Cell("stop", "go", "delivery pause"), 2, 8),
     (Cell("skip", "go", "delivery pause"), 2, 35)])
 def test_a_cell_is_worse_beyond_its_tolerance(cell, baseline, tolerated):
     assert worse(table({cell: baseline}), table({cell: tolerated})) == set()
     assert worse(table({cell: baseline}), table({cell: tolerated + 1})) == {cell}
     assert worse(table({cell: tolerated + 1}), table({cell: baseline})) == set()
+
+
+@pytest.mark.parametrize(("cell", "baseline", "figure"), [
+    (FAILED, 20, 3), (Cell("drain", "go", "failed keyed"), 1, 1),
+    (Cell("stop", "go", "send pause"), math.inf, 60)])
+def test_a_bad_baseline_is_no_excuse(cell, baseline, figure):
+    assert worse(table({cell: baseline}), table({cell: figure})) == {cell}
 
 
 def test_only_a_cell_that_is_worse_twice_is_a_regression():

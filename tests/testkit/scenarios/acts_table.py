@@ -3,6 +3,7 @@
 A table maps (act, client) to that client's figures, which are a dict by measure.
 """
 
+import math
 from typing import NamedTuple
 
 
@@ -38,13 +39,24 @@ CHANCE = {Cell(act, client, "delivery pause"): 35 for act, clients in (
     ("stop", ("java-4.9.8", "java-5.5.0")), ("rewind", ("java-4.9.8", "go")),
     ("skip", ("java-4.9.8", "go"))) for client in clients}
 
+# By act and measure: what no client may exceed, however the baseline did. Without these, a fault
+# of the last release could return, and tolerances would add up over the releases.
+CEILINGS = {("stop", "failed transaction"): 2} | {
+    (act, f"failed {stream}"): 0 for act in ("transfer", "drain")
+    for stream in ("plain", "keyed", "transaction")}
+
+
+def _allowed(cell, baseline):
+    factor, slack = MEASURES[cell.measure]
+    # A baseline that never recovered would excuse any pause.
+    usual = (baseline if math.isfinite(baseline) else 0) * factor + slack
+    return min(max(usual, CHANCE.get(cell, 0)), CEILINGS.get((cell.act, cell.measure), math.inf))
+
 
 def worse(baseline, candidate):
     """The set of cells in which the candidate is worse."""
-    return {Cell(*row, measure) for row, figures in candidate.items()
-            for measure, (factor, slack) in MEASURES.items()
-            if figures[measure] > max(baseline[row][measure] * factor + slack,
-                                      CHANCE.get(Cell(*row, measure), 0))}
+    return {Cell(*row, measure) for row, figures in candidate.items() for measure in MEASURES
+            if figures[measure] > _allowed(Cell(*row, measure), baseline[row][measure])}
 
 
 def regressions(measure, acts):
