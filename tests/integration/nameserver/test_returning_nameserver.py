@@ -6,13 +6,9 @@ import time
 import unittest
 
 from tests.integration.remoting import encode
+from tests.testkit.clients.operations import groups_in_route
 from tests.testkit.cluster import Cluster, wait_for
 from tests.testkit.codes import Request
-
-
-def groups_in_route(connection):
-    frame = connection.invoke(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": "T"}, expect=None)
-    return len(json.loads(frame.body)["queueDatas"]) if frame.code == 0 else 0
 
 
 class ReturningNameserver(unittest.TestCase):
@@ -20,7 +16,7 @@ class ReturningNameserver(unittest.TestCase):
         """Asks without a pause, since the groups come within milliseconds of each other."""
         with wait_for("the nameserver", lambda: cluster.open(cluster.namesrv)) as connection:
             deadline = time.monotonic() + 30
-            while not (count := groups_in_route(connection)):
+            while not (count := groups_in_route(connection, "T")):
                 self.assertLess(time.monotonic(), deadline, "no route came")
             return count
 
@@ -87,7 +83,7 @@ class LostConnections(unittest.TestCase):
         self.assertEqual(self.client.receive().opaque, 1)
 
     def test_a_group_that_stays_away_is_waited_for_only_once(self):
-        self.assertEqual(groups_in_route(self.client), 1)
+        self.assertEqual(groups_in_route(self.client, "T"), 1)
         self.client.send_raw(encode(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": "T"}, opaque=1) +
                              encode(Request.GET_BROKER_CLUSTER_INFO, {}, opaque=2))
         self.assertEqual(self.client.receive().opaque, 1)

@@ -4,8 +4,8 @@ leader. The simulator's --routes has more such histories."""
 import json
 import unittest
 
-from tests.integration.nameserver.test_returning_nameserver import groups_in_route
 from tests.integration.remoting import encode
+from tests.testkit.clients.operations import groups_in_route
 from tests.testkit.cluster import Cluster, wait_for
 from tests.testkit.codes import Request, Response
 from tests.testkit.hosts.log_damage import lose_tail
@@ -15,7 +15,7 @@ def first_route(cluster, number):
     """The number of broker groups in the first route that this nameserver gives."""
     def groups():
         with cluster.open(cluster.namesrv.split(";")[number]) as connection:
-            return groups_in_route(connection)
+            return groups_in_route(connection, "T")
     return wait_for("a route", groups)
 
 

@@ -23,6 +23,12 @@ def wait_for_level(cluster):
         for node in cluster.nodes for group in cluster.group_names))
 
 
+def groups_in_route(connection, topic):
+    """How many broker groups a nameserver lists; 0 if it gives no route."""
+    frame = connection.invoke(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": topic}, expect=None)
+    return len(json.loads(frame.body)["queueDatas"]) if frame.code == 0 else 0
+
+
 def send_half(connection, topic, key, body=b"body"):
     """Returns the fields that name the half message in END_TRANSACTION."""
     fields = send_fields(topic, 0, {"UNIQ_KEY": key, "TRAN_MSG": "true", "PGROUP": "P"})
