@@ -180,8 +180,7 @@ static bool has_followed(const struct broker *broker, const struct request *requ
     bool seeks = offset == since->first && pulls;
     bool was_pulled = (offset > since->first || seeks) && offset <= since->end && !hangs;
     since->followed = since->followed || offset_agrees(state, offset) || was_pulled;
-    return since->followed || (!may_have_run_before(request->channel, &state->reset) &&
-                               (pulls || offset == state->end) &&
+    return since->followed || (!may_have_run_before(request->channel, &state->reset) && pulls &&
                                request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET);
 }
 
@@ -206,7 +205,10 @@ uint64_t reset_note_commit(struct broker *broker, const struct request *request,
     if (!doubted && (!guarded || has_followed(broker, request, commit, state, since))) {
         return reset->index;
     }
-    if (!doubted && !may_have_run_before(channel, reset)) {
+    // A hung consumer has a new connection too once a node restarts, so its offset must tell.
+    bool may_hang = commit->offset < reset->to ||
+                    (commit->offset == reset->from && commit->offset < state->end);
+    if (!doubted && !may_hang && !may_have_run_before(channel, reset)) {
         return FOLLOWS_AS_NEWCOMER;
     }
     reset_guard_prolong(broker, commit);

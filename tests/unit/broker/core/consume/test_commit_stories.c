@@ -592,8 +592,48 @@ static void replay_in_a_short_run(int until)
 STORY(a_push_consumer_with_short_runs_gets_past_a_replay)
 {
     replay_in_a_short_run(MESSAGES);
+    harness_advance(harness, QUIET_MS + PERIOD_MS);
+    tell(consumer(NULL), MESSAGES); // At a follower, this one only makes the leader end the guard.
+    harness_advance(harness, PERIOD_MS);
     tell(consumer(NULL), MESSAGES);
     assert_int_equal(stored(), MESSAGES);
+}
+
+STORY(a_consumer_that_had_caught_up_returns_during_a_replay)
+{
+    commit(consumer(PUSH), MESSAGES);
+    reset(20);
+    struct harness_pipe *other = consumer(PUSH);
+    fetch(other, 20, 60, 20);
+    commit(other, 52);
+    tell(consumer(PUSH), MESSAGES);
+    assert_int_equal(stored(), 52);
+}
+
+static void hang_and_reconnect(int hangs_at, int target)
+{
+    (void)hung_at(hangs_at);
+    reset(target);
+    hang_up();
+    struct harness_pipe *other = consumer(PUSH);
+    fetch(other, target, target + 20, target);
+    commit(other, target + 10);
+    struct harness_pipe *hung = consumer(PUSH);
+    for (int ms = 0; ms < QUIET_MS + (2 * PERIOD_MS); ms += PERIOD_MS) {
+        tell(hung, hangs_at);
+        harness_advance(harness, PERIOD_MS);
+    }
+    assert_int_equal(stored(), target + 10);
+}
+
+STORY(a_hung_consumer_that_reconnects_undoes_no_skip)
+{
+    hang_and_reconnect(1, 300);
+}
+
+STORY(a_hung_consumer_that_reconnects_ends_no_replay)
+{
+    hang_and_reconnect(300, 20);
 }
 
 STORY(the_commits_of_later_connections_do_not_keep_a_guard_alive)
@@ -786,6 +826,9 @@ int main(void)
         EVERYWHERE(a_reset_without_running_consumers_has_no_guard),
         EVERYWHERE(a_consumer_that_has_sent_no_heartbeat_yet_is_running_too),
         EVERYWHERE(a_push_consumer_with_short_runs_gets_past_a_replay),
+        EVERYWHERE(a_consumer_that_had_caught_up_returns_during_a_replay),
+        EVERYWHERE(a_hung_consumer_that_reconnects_undoes_no_skip),
+        EVERYWHERE(a_hung_consumer_that_reconnects_ends_no_replay),
         EVERYWHERE(the_commits_of_later_connections_do_not_keep_a_guard_alive),
         AT(1, a_thawed_leader_passes_on_no_commit_that_lowers_an_offset),
         AT(3, a_thawed_leader_passes_on_no_commit_that_lowers_an_offset),
