@@ -125,7 +125,10 @@ bool reset_note_pull(struct broker *broker, const struct request *request,
     } else {
         note_fetched(broker, channel->id, &at, state);
     }
-    since->first = i64_min(since->first, pull->offset);
+    // A replica that has not applied this reset may have sent a push consumer below its target.
+    if (!carries || pull->offset >= reset->to) {
+        since->first = i64_min(since->first, pull->offset);
+    }
     since->chooses = !carries && !pushes(broker, pull->group);
     note_position(broker, channel->id, &at, since);
     return true;

@@ -610,6 +610,16 @@ STORY(a_consumer_that_had_caught_up_returns_during_a_replay)
     assert_int_equal(stored(), 52);
 }
 
+STORY(a_hung_consumer_that_an_earlier_reset_moves_back_undoes_no_skip)
+{
+    struct harness_pipe *hung = hung_at(1);
+    reset(300);
+    fetch(hung, 300, 320, 1);
+    (void)pull(hung, 100, 1);
+    tell(hung, 200);
+    assert_int_equal(stored(), 300);
+}
+
 static void hang_and_reconnect(int hangs_at, int target)
 {
     (void)hung_at(hangs_at);
@@ -829,6 +839,7 @@ int main(void)
         EVERYWHERE(a_consumer_that_had_caught_up_returns_during_a_replay),
         EVERYWHERE(a_hung_consumer_that_reconnects_undoes_no_skip),
         EVERYWHERE(a_hung_consumer_that_reconnects_ends_no_replay),
+        EVERYWHERE(a_hung_consumer_that_an_earlier_reset_moves_back_undoes_no_skip),
         EVERYWHERE(the_commits_of_later_connections_do_not_keep_a_guard_alive),
         AT(1, a_thawed_leader_passes_on_no_commit_that_lowers_an_offset),
         AT(3, a_thawed_leader_passes_on_no_commit_that_lowers_an_offset),
