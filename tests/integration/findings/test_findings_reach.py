@@ -192,16 +192,31 @@ class Links(Site):
 
 
 class Storage(Site):
-    def write_to_every_replica(self) -> None:
+    def wait_applied(self) -> None:
+        def applied() -> list[list[int]]:
+            return [[replica.get("applied", 0) for replica in group["replicas"]]
+                    for group in document(self.cli("cluster", "status", "-ojson", expect=None))]
+
+        wanted = list(map(max, applied()))
+        wait_for("the log on every disk", lambda: all(
+            min(group) >= index for group, index in zip(applied(), wanted, strict=True)))
+
+    def start(self) -> None:
+        """A change of topics causes a checkpoint at any interval, so node 3 takes that one now."""
+        super().start()
+        self.wait_applied()
+        self.last.terminate()
+        self.last.wait()
+        self.start_node(self.hosts[2])
+        self.operator.wait_healthy()
+        expect_finding(self)
+        for group in ("broker-a", "broker-b", "broker-c"):
+            self.write_to_every_replica(group)
+
+    def write_to_every_replica(self, group: str = "broker-a") -> None:
         """A replica opens its log's file at its first write, and stops if the file is gone."""
-        self.cli("message", "send", "T", "x", "-b", "broker-a")
-
-        def replicas() -> list[dict]:
-            return document(self.cli("cluster", "status", "-ojson", expect=None))[0]["replicas"]
-
-        sent = max(replica.get("applied", 0) for replica in replicas())
-        wait_for("the message on every disk",
-                 lambda: all(replica.get("applied", 0) >= sent for replica in replicas()))
+        self.cli("message", "send", "T", "x", "-b", group)
+        self.wait_applied()
 
     def test_a_data_directory_is_read_only_or_deleted(self) -> None:
         self.start()
