@@ -67,30 +67,24 @@ static bool holds(const struct broker *broker, const struct lock_request *reques
            slice_equals(lock.client, request->client_id);
 }
 
-void lock_leases_note_late(struct broker *broker, const struct lock_request *request)
+void lock_leases_note_late(struct broker *broker, const struct lock_request *request,
+                           uint64_t channel_id)
 {
     for (size_t i = 0; i < request->queue_count; i++) {
         const struct queue_name *queue = &request->queues[i];
         if (holds(broker, request, queue)) {
-            lock_note_renewal(broker->machine, request->group, queue->topic, queue->queue_id,
-                              broker_now_ms(broker));
+            lock_note_channel(broker->machine, request->group, queue->topic, queue->queue_id,
+                              channel_id);
         }
     }
 }
 
-bool lock_leases_renewed_since_freeze(const struct broker *broker,
-                                      const struct lock_request *request)
+bool lock_leases_overtaken(const struct broker *broker, const struct lock_request *request,
+                           const struct queue_name *queue, uint64_t channel_id)
 {
-    uint64_t age_ms = late_requests_age_max_ms(broker);
-    bool renewed = false;
-    for (size_t i = 0; i < request->queue_count && !renewed; i++) {
-        const struct queue_name *queue = &request->queues[i];
-        renewed = holds(broker, request, queue) &&
-                  lock_renewed_ms(broker->machine, request->group, queue->topic, queue->queue_id) +
-                          age_ms >
-                      broker_now_ms(broker);
-    }
-    return renewed;
+    return holds(broker, request, queue) &&
+           lock_channel(broker->machine, request->group, queue->topic, queue->queue_id) >
+               channel_id;
 }
 
 void lock_leases_restart(struct broker *broker)

@@ -21,12 +21,13 @@ uint32_t lock_leases_logged_ms(const struct broker *broker);
 /* Renews all locks of a request. Returns false, without effect, if the log has to decide. */
 bool lock_leases_renew(struct broker *broker, const struct lock_request *request);
 
-/* A late unlock may be older than a request to lock that was read before it, from another
- * connection. So a late request to lock is noted before it is applied, and the second function says
- * whether the client has asked for one of these locks since the freeze began. */
-void lock_leases_note_late(struct broker *broker, const struct lock_request *request);
-bool lock_leases_renewed_since_freeze(const struct broker *broker,
-                                      const struct lock_request *request);
+/* After a freeze, connections are read in any order, but a client opens a new one only when it has
+ * given the old one up. So a late request to lock is noted with its channel, and the second
+ * function says whether a late unlock on this channel is older than such a request. */
+void lock_leases_note_late(struct broker *broker, const struct lock_request *request,
+                           uint64_t channel_id);
+bool lock_leases_overtaken(const struct broker *broker, const struct lock_request *request,
+                           const struct queue_name *queue, uint64_t channel_id);
 
 /* Gives every holder a whole lockMaxLiveTime to renew, as a new leader must. */
 void lock_leases_restart(struct broker *broker);

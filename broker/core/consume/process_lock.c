@@ -16,6 +16,7 @@
 struct lock_call {
     struct several several;
     enum lock_action action;
+    bool late_unlock;
     struct body body; /* Holds the texts of request. */
     struct lock_request request;
     struct queue_name *locked; /* Those taken so far. */
@@ -73,7 +74,9 @@ static enum status propose_some(struct broker *broker, struct lock_call *call, s
         const struct queue_name *queue = &request->queues[*first + lock.count];
         // A name that no topic has must not reach the log; none is locked under it.
         bool possible = queue->topic.size <= TOPIC_NAME_DERIVED_MAX;
-        lock.places[lock.count].topic = possible ? queue->topic : slice_of(NULL, 0);
+        bool overtaken = call->late_unlock &&
+                         lock_leases_overtaken(broker, request, queue, call->several.to.channel_id);
+        lock.places[lock.count].topic = possible && !overtaken ? queue->topic : slice_of(NULL, 0);
         lock.places[lock.count].queue_id = queue->queue_id;
         size += 16 + queue->topic.size;
         lock.count++;
@@ -106,15 +109,13 @@ static enum status process(struct broker *broker, struct request *request, enum 
         status = request_fail(request, STATUS_INVALID_ARGUMENT, "clientId must have 1 to %d bytes",
                               CLIENT_ID_MAX);
     }
-    bool late = status == STATUS_OK && request_is_late(broker, &request->to);
-    if (late && action == LOCK_TAKE) {
-        lock_leases_note_late(broker, &decoded);
-    } else if (late && lock_leases_renewed_since_freeze(broker, &decoded)) {
-        status = request_fail(request, STATUS_NO_LEADER, LATE_REMARK);
-    }
     if (status != STATUS_OK) {
         body_close(&body);
         return status;
+    }
+    bool late = request_is_late(broker, &request->to);
+    if (late && action == LOCK_TAKE) {
+        lock_leases_note_late(broker, &decoded, request->to.channel_id);
     }
     if (action == LOCK_TAKE && lock_leases_renew(broker, &decoded)) {
         lock_response_encode(decoded.queues, decoded.queue_count, &request->body);
@@ -125,6 +126,7 @@ static enum status process(struct broker *broker, struct request *request, enum 
     struct lock_call *call = mem_alloc(sizeof *call);
     *call = (struct lock_call){
         .action = action,
+        .late_unlock = late && action == LOCK_RELEASE,
         .body = body,
         .request = decoded,
         .locked = mem_alloc((decoded.queue_count + 1) * sizeof *call->locked),

@@ -113,11 +113,6 @@ bool late_request_is_rejected(struct broker *broker, const struct reply_to *to)
     return !broker_leads(broker) || broker->led_since_ms > broker->proposer.late.frozen_ms;
 }
 
-uint64_t late_requests_age_max_ms(const struct broker *broker)
-{
-    return clock_monotonic_ms(broker->ports->clock) - broker->proposer.late.frozen_ms;
-}
-
 bool late_requests_doubt_lead(struct broker *broker)
 {
     notice_freeze(broker);

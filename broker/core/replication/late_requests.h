@@ -44,9 +44,6 @@ bool request_is_late(struct broker *broker, const struct reply_to *to);
 /* Whether the request is late and could undo something newer. */
 bool late_request_is_rejected(struct broker *broker, const struct reply_to *to);
 
-/* The time since the last freeze began. */
-uint64_t late_requests_age_max_ms(const struct broker *broker);
-
 /* Whether a leader has just thawed, and heard from no majority since. What it proposed now would be
  * lost if it has a successor, to which a waiting batch goes instead. */
 bool late_requests_doubt_lead(struct broker *broker);

@@ -10,9 +10,12 @@
 void lock_note_renewal(struct machine *machine, struct slice group, struct slice topic,
                        int32_t queue_id, uint64_t now_ms);
 
-/* The lock must exist. */
-uint64_t lock_renewed_ms(const struct machine *machine, struct slice group, struct slice topic,
-                         int32_t queue_id);
+/* Keep and return the highest id of a channel over which the lock was asked for; 0 if none was
+ * noted. The lock must exist. */
+void lock_note_channel(struct machine *machine, struct slice group, struct slice topic,
+                       int32_t queue_id, uint64_t channel_id);
+uint64_t lock_channel(const struct machine *machine, struct slice group, struct slice topic,
+                      int32_t queue_id);
 
 /* `release` ends one lock, unless a logged renewal comes before it. Return false to stop. */
 typedef bool lapsed_lock_cb(void *context, const struct operation_lock *release);

@@ -32,6 +32,7 @@ struct lock {
     struct list dirty;
     struct list in_renewed;
     uint64_t renewed_ms; /* See lock_renewals.h; 0 after a start. */
+    uint64_t channel_id; /* Likewise. */
     uint8_t *client;     /* Owned; as long as it is: there may be many locks. */
     uint32_t client_size;
     struct slice group;
@@ -360,12 +361,20 @@ void lock_note_renewal(struct machine *machine, struct slice group, struct slice
     note_renewal(machine, lock, now_ms);
 }
 
-uint64_t lock_renewed_ms(const struct machine *machine, struct slice group, struct slice topic,
-                         int32_t queue_id)
+void lock_note_channel(struct machine *machine, struct slice group, struct slice topic,
+                       int32_t queue_id, uint64_t channel_id)
+{
+    struct lock *lock = find(machine, group, topic, queue_id);
+    ASSERT(lock != NULL);
+    lock->channel_id = channel_id > lock->channel_id ? channel_id : lock->channel_id;
+}
+
+uint64_t lock_channel(const struct machine *machine, struct slice group, struct slice topic,
+                      int32_t queue_id)
 {
     const struct lock *lock = find(machine, group, topic, queue_id);
     ASSERT(lock != NULL);
-    return lock->renewed_ms;
+    return lock->channel_id;
 }
 
 void locks_visit_lapsed(const struct machine *machine, uint64_t time_ms, lapsed_lock_cb *visit,

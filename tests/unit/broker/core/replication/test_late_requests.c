@@ -82,18 +82,38 @@ static int tear_down(void **state)
 TEST(a_late_unlock_frees_nothing_and_a_fresh_one_does)
 {
     harness->now_ms += FROZEN_MS;
-    harness_send(at_leader, REQUEST_LOCK_BATCH_MQ, 1, 0, LOCKS, NULL); // It is not applied yet.
-    for (size_t i = 0; i < 2; i++) {
-        struct harness_pipe *unaccepted = harness_connect(&harness->replicas[i], 6000);
-        unlock(unaccepted, COMMAND_FLAG_ONEWAY);
-        unlock(i == 0 ? at_leader : at_follower, COMMAND_FLAG_ONEWAY);
-        unlock(unaccepted, 0);
-        assert_int_equal(response(unaccepted), STATUS_NO_LEADER);
-        assert_true(is_locked());
-        harness_disconnect(unaccepted);
-    }
+    struct harness_pipe *unaccepted = harness_connect(follower, 6000);
+    unlock(unaccepted, COMMAND_FLAG_ONEWAY);
+    unlock(at_follower, COMMAND_FLAG_ONEWAY);
+    unlock(unaccepted, 0);
+    assert_int_equal(response(unaccepted), STATUS_NO_LEADER);
+    assert_true(is_locked());
+    harness_disconnect(unaccepted);
     harness_advance(harness, 2 * THAW_MS);
     unlock(at_follower, COMMAND_FLAG_ONEWAY);
+    assert_false(is_locked());
+}
+
+TEST(a_late_unlock_spares_what_its_sender_has_locked_over_a_younger_connection)
+{
+    harness->now_ms += FROZEN_MS;
+    struct harness_pipe *older = harness_connect(leader, 6000);
+    struct harness_pipe *younger = harness_connect(leader, 6001);
+    harness_send(younger, REQUEST_LOCK_BATCH_MQ, 1, 0, LOCKS, NULL); // It is not applied yet.
+    harness_send(older, REQUEST_LOCK_BATCH_MQ, 1, 0, LOCKS, NULL);
+    unlock(older, COMMAND_FLAG_ONEWAY);
+    unlock(at_leader, 0);
+    assert_int_equal(response(at_leader), STATUS_OK);
+    assert_true(is_locked());
+    harness_disconnect(older);
+    harness_disconnect(younger);
+}
+
+TEST(a_late_unlock_counts_after_a_renewal_on_its_own_connection)
+{
+    harness->now_ms += FROZEN_MS;
+    harness_send(at_leader, REQUEST_LOCK_BATCH_MQ, 1, 0, LOCKS, NULL);
+    unlock(at_leader, COMMAND_FLAG_ONEWAY);
     assert_false(is_locked());
 }
 
@@ -217,6 +237,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(a_late_unlock_frees_nothing_and_a_fresh_one_does),
+        CASE(a_late_unlock_spares_what_its_sender_has_locked_over_a_younger_connection),
+        CASE(a_late_unlock_counts_after_a_renewal_on_its_own_connection),
         CASE(a_leader_takes_a_late_unlock_of_what_nobody_has_locked_since),
         CASE(a_late_lock_does_not_take_back_what_its_sender_has_released),
         CASE(an_unlock_that_the_replica_held_through_its_freeze_frees_nothing),
