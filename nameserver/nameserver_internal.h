@@ -36,8 +36,7 @@ struct connection {
     struct list changes; /* Requests that wait for a broker's verdict. */
     struct route_waiter waiter;
     struct list in_scouts;
-    uint64_t refused_ms; /* When it was last refused a route; 0: never. */
-    uint32_t fallbacks;  /* Its producer's requests for the template that are still to come. */
+    struct refused refused;
 };
 
 /* Who may send a request once the cluster key is required. */

@@ -8,16 +8,30 @@
 
 #include <inttypes.h>
 
-enum {
-    FALLBACK_MS = 2000,
-    /* A client's periodic request has no fallback, so a pause this long ends the count of them. */
-    BURST_MS = 200,
-};
+enum { FALLBACK_MS = 2000 };
 
 /* A producer that got no route asks for the template's next, and would choose among its queues. */
 static bool may_fall_back(const struct connection *connection, uint64_t now_ms)
 {
-    return connection->refused_ms != 0 && now_ms - connection->refused_ms < FALLBACK_MS;
+    return connection->refused.last_ms != 0 && now_ms - connection->refused.last_ms < FALLBACK_MS;
+}
+
+static void note_refusal(struct refused *refused, uint64_t now_ms)
+{
+    refused->first_ms = refused->first_ms == 0 ? now_ms : refused->first_ms;
+    refused->last_ms = now_ms;
+    refused->open++;
+}
+
+/* Returns whether none of the producer's threads is between its two requests. Some refusals are
+ * never followed by a second request, so after a while a count that stays the same stands for none.
+ */
+static bool note_fallback(struct refused *refused, uint64_t now_ms)
+{
+    uint32_t unpaired = now_ms - refused->first_ms < FALLBACK_MS ? 0 : refused->open_before;
+    refused->open -= refused->open > 0;
+    refused->open_before = refused->open;
+    return refused->open == 0 || refused->open == unpaired;
 }
 
 static void reject(struct connection *connection, const struct command *command)
@@ -52,12 +66,8 @@ bool route_refusal_takes(struct connection *connection, const struct command *co
     if (missing != NULL) {
         ASSERT(name_set(&nameserver->refusals.missing, slice_text(missing)));
     }
-    if (falls_back) {
-        connection->fallbacks -= connection->fallbacks > 0;
-    } else {
-        bool in_burst = now_ms - connection->refused_ms < BURST_MS;
-        connection->fallbacks = in_burst ? connection->fallbacks + 1 : 1;
-        connection->refused_ms = now_ms;
+    if (!falls_back) {
+        note_refusal(&connection->refused, now_ms);
     }
     nameserver->refusals.count++;
     // After an error, Go asks its next nameserver for the template. After a timeout, it asks that
@@ -65,8 +75,7 @@ bool route_refusal_takes(struct connection *connection, const struct command *co
     if (command->language != LANGUAGE_GO || connection->use == USE_OTHER) {
         reject(connection, command);
     }
-    // None of its threads is between its two requests now, and a busy producer never pauses.
-    if (falls_back && connection->fallbacks == 0 && connection->use != USE_OTHER) {
+    if (falls_back && note_fallback(&connection->refused, now_ms) && connection->use != USE_OTHER) {
         conn_close(connection->conn, STATUS_OK);
     }
     nameserver->refusals.has_clients = true;
@@ -82,9 +91,13 @@ static bool send_clients_on(struct nameserver *nameserver)
     LIST_FOREACH(at, &nameserver->connections)
     {
         struct connection *connection = CONTAINER_OF(at, struct connection, in_nameserver);
-        if (may_fall_back(connection, now_ms)) {
+        if (connection->refused.first_ms == 0 || connection->use == USE_OTHER) {
+            continue;
+        }
+        // A producer that keeps sending has been closed by then, at a safe moment.
+        if (now_ms - connection->refused.first_ms < UINT64_C(2) * FALLBACK_MS) {
             remains = true;
-        } else if (connection->refused_ms != 0 && connection->use != USE_OTHER) {
+        } else {
             conn_close(connection->conn, STATUS_OK);
         }
     }

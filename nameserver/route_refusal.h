@@ -16,11 +16,19 @@ struct route_refusals {
     struct name missing; /* The broker group that caused the last one. */
 };
 
+/* One connection's refusals. Times are monotonic, and 0 if there was none. */
+struct refused {
+    uint64_t first_ms;
+    uint64_t last_ms;
+    uint32_t open;        /* Those that no request for the template has followed, */
+    uint32_t open_before; /* and that count after the last such request. */
+};
+
 /* Returns false if the request is to be served. */
 bool route_refusal_takes(struct connection *connection, const struct command *command);
 
-/* Call every few seconds. Logs the refusals, and closes stock clients' connections once those
- * pause. */
+/* Call every few seconds. Logs the refusals, and closes the connections of stock clients that
+ * were refused. */
 void route_refusal_scan(struct nameserver *nameserver);
 
 #endif

@@ -78,6 +78,25 @@ class Refusal(unittest.TestCase):
         self.check_that_a_busy_producer_is_sent_on()
         self.check_that_go_gets_no_error()
 
+    def test_a_client_that_never_pauses_is_sent_on_although_a_fallback_is_missing(self):
+        fetcher, producer = self.connect(), self.connect()
+        asked = []
+
+        def is_closed(client, *topics):
+            try:
+                for topic in topics:
+                    asked.append(topic)
+                    client.invoke(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": topic},
+                                  expect=Response.SYSTEM_BUSY)
+            except ConnectionError:
+                return True
+            return False
+
+        self.assertFalse(is_closed(producer, "Ordered"))  # As fetchPublishMessageQueues does.
+        wait_for("the producer's close", lambda: is_closed(producer, "Ordered", "TBW102"))
+        self.assertEqual(asked[-1], "Ordered", "it was closed between its two requests")
+        wait_for("the other client's close", lambda: is_closed(fetcher, "Ordered"))
+
     def check_that_a_busy_producer_is_sent_on(self):
         client = self.connect()
         for topic in ("Ordered", "Ordered", "TBW102", "TBW102"):  # Two threads send at once.
