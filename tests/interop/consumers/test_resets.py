@@ -54,25 +54,24 @@ def finished(client):
 
 
 def await_periodic_commits(cluster):
-    """The consumer's timer corrects the offset of the idle queue 1 each time that it is raised."""
+    """The consumer's timer corrects the offset of the idle queue 1 each time that it is lowered."""
     for _ in range(2):
         with cluster.connect("broker-a") as leader:
             call(leader, Request.UPDATE_CONSUMER_OFFSET, consumerGroup="G", topic="T", queueId=1,
-                 commitOffset=1)
-        wait_for("a periodic commit", lambda: offset(cluster, 1) == 0, 60)
+                 commitOffset=0)
+        wait_for("a periodic commit", lambda: offset(cluster, 1) == 1, 60)
 
 
-# The client commits whole pulls of 32 messages.
 @pytest.mark.parametrize(("hangs_at", "target"), [(32, MESSAGES), (160, 20)])
 def test_a_reset_holds_against_a_hung_cpp_consumer(cluster, hangs_at, target):
     cluster.create_topic("T", 2)
-    send(cluster, MESSAGES)
+    send(cluster, hangs_at)
+    send(cluster, 1, queue=1)
     with cpp_consumer(cluster) as client:
         client("hang", hangs_at)
         client("start")
-        wait_for("the hang", lambda: offset(cluster) == hangs_at, 60)
-        client("hang", 0)
-        send(cluster, 1, queue=1)
+        wait_for("the ends", lambda: (offset(cluster), offset(cluster, 1)) == (hangs_at, 1), 60)
+        send(cluster, MESSAGES - hangs_at)
         reset(cluster, target)
         send(cluster, 1)  # This ends a waiting pull.
         await_periodic_commits(cluster)
@@ -80,7 +79,7 @@ def test_a_reset_holds_against_a_hung_cpp_consumer(cluster, hangs_at, target):
     with cpp_consumer(cluster) as client:
         client("start")
         wait_for("the ends", lambda: (offset(cluster), offset(cluster, 1)) == (MESSAGES + 1, 1), 90)
-        assert finished(client) == [0, *range(target, MESSAGES + 1)]
+        assert finished(client) == list(range(target, MESSAGES + 1))
 
 
 def test_a_cpp_consumer_that_had_caught_up_dies_early_in_a_replay(cluster):
@@ -89,15 +88,16 @@ def test_a_cpp_consumer_that_had_caught_up_dies_early_in_a_replay(cluster):
     with cpp_consumer(cluster) as client:
         client("start")
         wait_for("the end", lambda: offset(cluster) == MESSAGES, 60)
-        client("hang", 0)
         send(cluster, 1, queue=1)
+        wait_for("the message of queue 1", lambda: offset(cluster, 1) == 1, 60)
+        client("hang", 0)
         reset(cluster, 0)
         await_periodic_commits(cluster)
         assert offset(cluster) == 0
     with cpp_consumer(cluster) as client:
         client("start")
         wait_for("the ends", lambda: (offset(cluster), offset(cluster, 1)) == (MESSAGES, 1), 90)
-        assert finished(client) == [0, *range(MESSAGES)]
+        assert finished(client) == list(range(MESSAGES))
 
 
 def test_a_lite_pull_consumer_ends_a_replay_only_when_it_has_polled_it(start_cluster):
