@@ -183,8 +183,11 @@ static bool has_followed(const struct broker *broker, const struct request *requ
     bool seeks = offset == since->first && pulls;
     bool was_pulled = (offset > since->first || seeks) && offset <= since->end && !hangs;
     since->followed = since->followed || offset_agrees(state, offset) || was_pulled;
+    // After a restart, a push consumer's periodic commit may come before any heartbeat.
+    bool known = !request->to.oneway ||
+                 channels_group(&broker->channels, MEMBER_CONSUMER, commit->group) != NULL;
     return since->followed || (!may_have_run_before(request->channel, &state->reset) && pulls &&
-                               request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET);
+                               known && request->command->code == REQUEST_UPDATE_CONSUMER_OFFSET);
 }
 
 uint64_t reset_note_commit(struct broker *broker, const struct request *request,
@@ -206,10 +209,13 @@ uint64_t reset_note_commit(struct broker *broker, const struct request *request,
     struct since_reset *since = note_of(broker, channel->id, commit, reset);
     bool doubted = is_in_doubt(broker, channel, commit, state, since);
     if (!doubted && (!guarded || has_followed(broker, request, commit, state, since))) {
+        reset_guard_on_followed(broker, commit, state);
         return reset->index;
     }
-    // A hung consumer has a new connection too once a node restarts, so its offset must tell.
-    bool may_hang = commit->offset < reset->to ||
+    // A hung consumer has a new connection too once a node restarts, so its offset must tell,
+    // unless that connection is a member's: a job that commits apart from its pulls uses another.
+    bool may_hang = channel_consumes_in(channel, commit->group) != NULL ||
+                    commit->offset < reset->to ||
                     (commit->offset == reset->from && commit->offset < state->end);
     if (!doubted && !may_hang && !may_have_run_before(channel, reset)) {
         return FOLLOWS_AS_NEWCOMER;

@@ -144,6 +144,14 @@ void reset_guard_prolong(struct broker *broker, const struct offset_commit *at)
     }
 }
 
+void reset_guard_on_followed(struct broker *broker, const struct offset_commit *at,
+                             const struct offset_state *state)
+{
+    if (at->offset > state->offset && at->offset < state->reset.from) {
+        reset_guard_prolong(broker, at);
+    }
+}
+
 void reset_guard_on_forwarded(struct broker *broker, const struct operation_commit *told)
 {
     const struct offset_commit *at = &told->commit;
@@ -151,8 +159,11 @@ void reset_guard_on_forwarded(struct broker *broker, const struct operation_comm
         return;
     }
     const struct offset_state state = machine_offset_state(broker->machine, at);
-    if (reset_is_guarded(broker, at, &state) && told->follows == 0 &&
-        !offset_agrees(&state, at->offset)) {
+    if (!reset_is_guarded(broker, at, &state)) {
+        return;
+    }
+    if (told->follows == 0 && !offset_agrees(&state, at->offset)) {
         reset_guard_prolong(broker, at);
     }
+    reset_guard_on_followed(broker, at, &state);
 }

@@ -2,9 +2,9 @@
  * (decision 0031).
  *
  * The guard ends once a consumer that chooses its own position reads beyond the reset, or when none
- * of those consumers has tried to undo the reset for a while: two minutes, or 35 s if the group had
- * no members. From feature level 8 on, the log tells the other replicas. What a replica knows by
- * itself is bounded, and a guard that it forgets ends again.
+ * of those consumers has tried to undo the reset, and no replay has advanced, for a while: two
+ * minutes, or 35 s if the group had no members. From feature level 8 on, the log tells the other
+ * replicas. What a replica knows by itself is bounded, and a guard that it forgets ends again.
  *
  * `at` names a consumer group and a queue or LMQ; its offset is not read. Loop thread only. */
 #ifndef BROKER_CORE_REPLICATION_RESET_GUARD_H
@@ -32,6 +32,11 @@ bool reset_is_guarded(struct broker *broker, const struct offset_commit *at,
 
 /* A consumer has not followed the reset yet, so the quiet time begins again. */
 void reset_guard_prolong(struct broker *broker, const struct offset_commit *at);
+
+/* Call for a commit that counts. While it advances a replay, a frozen member could still undo that.
+ */
+void reset_guard_on_followed(struct broker *broker, const struct offset_commit *at,
+                             const struct offset_state *state);
 
 /* Ends the guard of the reset with this index, unless another reset has replaced it. */
 void reset_guard_end(struct broker *broker, const struct offset_commit *at, uint64_t index);

@@ -610,6 +610,48 @@ STORY(a_consumer_that_had_caught_up_returns_during_a_replay)
     assert_int_equal(stored(), 52);
 }
 
+static struct harness_pipe *begin_a_replay_without(struct harness_pipe *absent)
+{
+    commit(absent, MESSAGES);
+    reset(20);
+    hang_up();
+    struct harness_pipe *other = consumer(PUSH);
+    fetch(other, 20, 60, 20);
+    commit(other, 21);
+    return other;
+}
+
+STORY(a_guard_lasts_while_a_long_replay_goes_on)
+{
+    struct harness_pipe *other = begin_a_replay_without(consumer(PUSH));
+    int offset = 21;
+    for (int ms = 0; ms < QUIET_MS + (2 * PERIOD_MS); ms += PERIOD_MS) {
+        commit(other, ++offset);
+        harness_advance(harness, PERIOD_MS);
+    }
+    tell(consumer(PUSH), MESSAGES);
+    assert_int_equal(stored(), offset);
+}
+
+STORY(a_member_that_reconnects_and_never_pulls_ends_no_replay)
+{
+    (void)begin_a_replay_without(consumer(PUSH));
+    struct harness_pipe *stale = consumer(PUSH);
+    for (int ms = 0; ms < QUIET_MS + (2 * PERIOD_MS); ms += PERIOD_MS) {
+        tell(stale, MESSAGES);
+        harness_advance(harness, PERIOD_MS);
+    }
+    assert_int_equal(stored(), 21);
+}
+
+STORY(a_commit_before_any_heartbeat_ends_no_replay)
+{
+    (void)begin_a_replay_without(consumer(PUSH));
+    hang_up();
+    tell(consumer(NULL), MESSAGES);
+    assert_int_equal(stored(), 21);
+}
+
 STORY(a_hung_consumer_that_an_earlier_reset_moves_back_undoes_no_skip)
 {
     struct harness_pipe *hung = hung_at(1);
@@ -837,6 +879,9 @@ int main(void)
         EVERYWHERE(a_consumer_that_has_sent_no_heartbeat_yet_is_running_too),
         EVERYWHERE(a_push_consumer_with_short_runs_gets_past_a_replay),
         EVERYWHERE(a_consumer_that_had_caught_up_returns_during_a_replay),
+        EVERYWHERE(a_guard_lasts_while_a_long_replay_goes_on),
+        EVERYWHERE(a_member_that_reconnects_and_never_pulls_ends_no_replay),
+        EVERYWHERE(a_commit_before_any_heartbeat_ends_no_replay),
         EVERYWHERE(a_hung_consumer_that_reconnects_undoes_no_skip),
         EVERYWHERE(a_hung_consumer_that_reconnects_ends_no_replay),
         EVERYWHERE(a_hung_consumer_that_an_earlier_reset_moves_back_undoes_no_skip),
