@@ -67,8 +67,8 @@ static bool holds(const struct broker *broker, const struct lock_request *reques
            slice_equals(lock.client, request->client_id);
 }
 
-void lock_leases_note_late(struct broker *broker, const struct lock_request *request,
-                           uint64_t channel_id)
+void lock_leases_note_channel(struct broker *broker, const struct lock_request *request,
+                              uint64_t channel_id)
 {
     for (size_t i = 0; i < request->queue_count; i++) {
         const struct queue_name *queue = &request->queues[i];

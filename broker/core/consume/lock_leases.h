@@ -22,10 +22,10 @@ uint32_t lock_leases_logged_ms(const struct broker *broker);
 bool lock_leases_renew(struct broker *broker, const struct lock_request *request);
 
 /* After a freeze, connections are read in any order, but a client opens a new one only when it has
- * given the old one up. So a late request to lock is noted with its channel, and the second
+ * given the old one up. So each request to lock is noted with its channel, and the second
  * function says whether a late unlock on this channel is older than such a request. */
-void lock_leases_note_late(struct broker *broker, const struct lock_request *request,
-                           uint64_t channel_id);
+void lock_leases_note_channel(struct broker *broker, const struct lock_request *request,
+                              uint64_t channel_id);
 bool lock_leases_overtaken(const struct broker *broker, const struct lock_request *request,
                            const struct queue_name *queue, uint64_t channel_id);
 

@@ -113,9 +113,8 @@ static enum status process(struct broker *broker, struct request *request, enum 
         body_close(&body);
         return status;
     }
-    bool late = request_is_late(broker, &request->to);
-    if (late && action == LOCK_TAKE) {
-        lock_leases_note_late(broker, &decoded, request->to.channel_id);
+    if (action == LOCK_TAKE) {
+        lock_leases_note_channel(broker, &decoded, request->to.channel_id);
     }
     if (action == LOCK_TAKE && lock_leases_renew(broker, &decoded)) {
         lock_response_encode(decoded.queues, decoded.queue_count, &request->body);
@@ -126,7 +125,7 @@ static enum status process(struct broker *broker, struct request *request, enum 
     struct lock_call *call = mem_alloc(sizeof *call);
     *call = (struct lock_call){
         .action = action,
-        .late_unlock = late && action == LOCK_RELEASE,
+        .late_unlock = action == LOCK_RELEASE && request_is_late(broker, &request->to),
         .body = body,
         .request = decoded,
         .locked = mem_alloc((decoded.queue_count + 1) * sizeof *call->locked),

@@ -109,6 +109,17 @@ TEST(a_late_unlock_spares_what_its_sender_has_locked_over_a_younger_connection)
     harness_disconnect(younger);
 }
 
+TEST(an_unlock_that_the_network_held_spares_a_lock_from_after_the_thaw)
+{
+    harness->now_ms += FROZEN_MS;
+    harness_advance(harness, 2 * THAW_MS);
+    struct harness_pipe *younger = harness_connect(leader, 6000);
+    assert_int_equal(lock(younger), STATUS_OK);
+    unlock(at_leader, COMMAND_FLAG_ONEWAY);
+    assert_true(is_locked());
+    harness_disconnect(younger);
+}
+
 TEST(a_late_unlock_counts_after_a_renewal_on_its_own_connection)
 {
     harness->now_ms += FROZEN_MS;
@@ -238,6 +249,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CASE(a_late_unlock_frees_nothing_and_a_fresh_one_does),
         CASE(a_late_unlock_spares_what_its_sender_has_locked_over_a_younger_connection),
+        CASE(an_unlock_that_the_network_held_spares_a_lock_from_after_the_thaw),
         CASE(a_late_unlock_counts_after_a_renewal_on_its_own_connection),
         CASE(a_leader_takes_a_late_unlock_of_what_nobody_has_locked_since),
         CASE(a_late_lock_does_not_take_back_what_its_sender_has_released),
