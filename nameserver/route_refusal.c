@@ -18,20 +18,22 @@ static bool may_fall_back(const struct connection *connection, uint64_t now_ms)
 
 static void note_refusal(struct refused *refused, uint64_t now_ms)
 {
-    refused->first_ms = refused->first_ms == 0 ? now_ms : refused->first_ms;
+    refused->fallback_ms = refused->last_ms == 0 ? now_ms : refused->fallback_ms;
+    refused->paired_ms = refused->follows_fallback ? refused->paired_ms : now_ms;
+    refused->follows_fallback = false;
     refused->last_ms = now_ms;
     refused->open++;
 }
 
 /* Returns whether none of the producer's threads is between its two requests. Some refusals are
- * never followed by a second request, so after a while a count that stays the same stands for none.
- */
+ * never followed by a second request, but a long run of pairs shows that only one thread asks. */
 static bool note_fallback(struct refused *refused, uint64_t now_ms)
 {
-    uint32_t unpaired = now_ms - refused->first_ms < FALLBACK_MS ? 0 : refused->open_before;
+    refused->paired_ms = refused->follows_fallback ? now_ms : refused->paired_ms;
+    refused->follows_fallback = true;
+    refused->fallback_ms = now_ms;
     refused->open -= refused->open > 0;
-    refused->open_before = refused->open;
-    return refused->open == 0 || refused->open == unpaired;
+    return refused->open == 0 || now_ms - refused->paired_ms >= FALLBACK_MS;
 }
 
 static void reject(struct connection *connection, const struct command *command)
@@ -91,11 +93,11 @@ static bool send_clients_on(struct nameserver *nameserver)
     LIST_FOREACH(at, &nameserver->connections)
     {
         struct connection *connection = CONTAINER_OF(at, struct connection, in_nameserver);
-        if (connection->refused.first_ms == 0 || connection->use == USE_OTHER) {
+        if (connection->refused.last_ms == 0 || connection->use == USE_OTHER) {
             continue;
         }
-        // A producer that keeps sending has been closed by then, at a safe moment.
-        if (now_ms - connection->refused.first_ms < UINT64_C(2) * FALLBACK_MS) {
+        // A producer that keeps sending is closed only at a safe moment, after a fallback.
+        if (now_ms - connection->refused.fallback_ms < FALLBACK_MS) {
             remains = true;
         } else {
             conn_close(connection->conn, STATUS_OK);

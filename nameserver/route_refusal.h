@@ -16,12 +16,14 @@ struct route_refusals {
     struct name missing; /* The broker group that caused the last one. */
 };
 
-/* One connection's refusals. Times are monotonic, and 0 if there was none. */
+/* One connection's refusals. A fallback is a request for the template that follows one. Times are
+ * monotonic. A zeroed struct is valid. */
 struct refused {
-    uint64_t first_ms;
-    uint64_t last_ms;
-    uint32_t open;        /* Those that no request for the template has followed, */
-    uint32_t open_before; /* and that count after the last such request. */
+    uint64_t last_ms;     /* 0: there was none. */
+    uint64_t fallback_ms; /* Of the last fallback, or else of the first refusal. */
+    uint64_t paired_ms;   /* Since when refusals and fallbacks have alternated. */
+    bool follows_fallback;
+    uint32_t open; /* The refusals that no fallback has followed. */
 };
 
 /* Returns false if the request is to be served. */
