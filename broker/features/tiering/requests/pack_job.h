@@ -41,7 +41,8 @@ struct pack_job {
     struct pack_builder builder;
     uint32_t messages_max;
 
-    struct buf topics; /* The ids of the topics to pack, in ascending order. */
+    uint64_t began_index; /* The last applied entry when it began. */
+    struct buf topics;    /* The ids of the topics to pack, in ascending order. */
     /* The planned messages of the log or, in a rewrite, the runs of the source packs. */
     struct buf items;
     size_t next; /* The next topic, item, source pack or part to handle, depending on the step. */

@@ -49,6 +49,7 @@ void packer_start(struct broker *broker, const struct pack_order *order, uint64_
     job->broker = broker;
     job->order = *order;
     job->term = broker->state.term;
+    job->began_index = machine_applied_index(broker->machine);
     job->began_ms = history_now_ms(broker);
     job->began_position = job->began_ms < broker->history->paced_until_ms
                               ? broker->history->paced_position
@@ -188,15 +189,31 @@ static void propose_parts(struct pack_job *job)
     }
 }
 
+static bool has_changed_topic(const struct pack_job *job)
+{
+    const uint64_t *ids = (const void *)job->topics.data;
+    bool changed = false;
+    for (size_t i = 0; i < job->topics.size / sizeof *ids; i++) {
+        const struct topic *topic = machine_topic_by_id(job->broker->machine, ids[i]);
+        changed |= topic != NULL && topic->changed_index > job->began_index;
+    }
+    return changed;
+}
+
 static void propose_record(struct pack_job *job)
 {
+    bool spares = job->order.class_ms == PACK_CLASS_SPARED && job->order.source_count == 0;
+    // A SPARE deletes what precedes its messages, which a longer retention would keep.
+    if (spares && has_changed_topic(job)) {
+        pack_job_continue(job, STATUS_STALE, PACK_DONE);
+        return;
+    }
     struct buf data = {0};
     pack_builder_describe(&job->builder, &job->pack, &data);
     const struct operation_history record = {.replaces_runs = job->order.source_count > 0,
                                              .data = buf_slice(&data)};
     const struct operation_history spare = {
         .rule = job->order.rule, .horizon = job->order.from, .data = record.data};
-    bool spares = job->order.class_ms == PACK_CLASS_SPARED && job->order.source_count == 0;
     (void)propose(job, spares ? OPERATION_SPARE : OPERATION_PACK, spares ? spare : record,
                   PACK_DONE);
     buf_close(&data);
