@@ -76,6 +76,7 @@ static const struct cli_command *const nouns[] = {
     topic_rates_commands,
     topic_history_commands,
     group_edit_commands,
+    group_tidy_commands,
     group_commands,
     producer_commands,
     leader_commands,

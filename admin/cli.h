@@ -188,6 +188,7 @@ extern const struct cli_command dev_commands[];
 extern const struct cli_command agent_commands[];
 extern const struct cli_command doctor_commands[];
 extern const struct cli_command group_edit_commands[];
+extern const struct cli_command group_tidy_commands[];
 extern const struct cli_command message_tail_commands[];
 extern const struct cli_command message_delayed_commands[];
 extern const struct cli_command message_resend_commands[];

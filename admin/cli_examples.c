@@ -53,6 +53,8 @@ static const struct {
     {"topic purge", "orders --before '2h ago'"},
     {"group create", "billing --max-retries 5"},
     {"group delete", "billing"},
+    {"group unsubscribe", "shipping orders --dry-run"},
+    {"group prune", "--idle 90d --dry-run"},
     {"group list", ""},
     {"group describe", "billing"},
     {"group unsafe-recover", "broker-b --yes-lose-data"},

@@ -104,7 +104,7 @@ static const struct cli_flag pop_flags[] = {
 static const struct bench_send_options send_defaults = {
     .common =
         {
-            .group = "raftmq-bench",
+            .group = GROUP_BENCH,
             .connections = 4,
             .depth = 64,
             .seconds = 10,
@@ -127,7 +127,7 @@ static const struct bench_send_options pull_defaults = {
 };
 
 static const struct bench_send_options pop_defaults = {
-    .common = {.group = "raftmq-bench", .connections = 4, .depth = 1, .seconds = 10},
+    .common = {.group = GROUP_BENCH, .connections = 4, .depth = 1, .seconds = 10},
     .topic = TOPIC_BENCHMARK,
 };
 

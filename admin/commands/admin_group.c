@@ -27,7 +27,8 @@ static const struct column queue_columns[] = {{"TOPIC", "topic"},
                                               {"OLDEST UNREAD", "lagAge"},
                                               {"OWNER", "owner"},
                                               {"KEPT UNTIL", "keptUntil"},
-                                              {"IN FLIGHT", "inFlight"}};
+                                              {"IN FLIGHT", "inFlight"},
+                                              {"LAST SERVED", "lastServedTime"}};
 
 static const struct column member_columns[] = {
     {"CLIENT", "clientId"},   {"ADDRESS", "clientAddr"},
@@ -126,6 +127,9 @@ static void add_detail(json_t *result, size_t first, const struct broker_data *b
     json_object_foreach(queues, key, row)
     {
         json_object_update_missing(row, json_object_get(told, key));
+        json_object_set(
+            row, "lastServedTime", // NULL sets nothing.
+            json_object_get(json_object_get(detail, "lastServed"), json_member_word(row, "topic")));
     }
     json_decref(queues);
     json_decref(told);
@@ -367,7 +371,7 @@ const struct cli_command group_commands[] = {
         .notes = "STATE sums up the group's findings, which `group describe` shows. RATE is the\n"
                  "messages delivered per second, and FINISHED those committed or acknowledged.\n"
                  "RETRYING counts failed messages that wait for another attempt, and DEAD the\n"
-                 "unresolved dead letters.\n"
+                 "unresolved dead letters. LAST SERVED is when a consumer last read or waited.\n"
                  "JSON has a row per consumer group and broker group, sorted by name.\n",
         .flags = group_list_flags,
         .options_size = sizeof(struct group_list_options),

@@ -7,6 +7,7 @@
 #include "common/remoting/diagnosis/observations.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -53,6 +54,8 @@ static const enum finding_code codes[OBSERVATION_KINDS] = {
     SAME(CHECKER_PREMATURE),
     SAME(UNFINISHED_AT_RISK),
     SAME(UNFINISHED_LOST),
+    SAME(SUBSCRIPTION_UNSERVED),
+    SAME(SUBSCRIPTIONS_ABANDONED),
     [OBSERVED_GROUP_MISSING] = FINDING_CONSUMER_GROUP_MISSING,
     [OBSERVED_FEW_QUEUES] = FINDING_CONSUMERS_IDLE,
     [OBSERVED_NO_MATCH] = FINDING_FILTER_MATCHES_NOTHING,
@@ -141,7 +144,7 @@ static bool is_truncated(const struct judge *judge, enum observation_kind kind)
 
 static void subject_of(const json_t *observation, char subject[KEY_SIZE])
 {
-    static const char *const keys[] = {"group", "topic", "producerGroup", "user"};
+    static const char *const keys[] = {"group", "topic", "producerGroup", "user", "subject"};
     size_t size = 0;
     snprintf(subject, KEY_SIZE, "anonymous");
     for (size_t i = 0; i < OUTPUT_COUNT(keys) && size < KEY_SIZE; i++) {
@@ -331,15 +334,95 @@ static bool holds(const struct judge *judge, enum observation_kind kind, const c
     }
 }
 
-static void conclude(const struct judge *judge, enum observation_kind kind, json_t *subjects,
-                     enum finding_code code, json_t *findings)
+struct ranked {
+    const char *subject;
+    json_t *observations;
+    json_int_t served_ms;
+    size_t place;
+};
+
+static int latest_first(const void *left, const void *right)
 {
-    size_t counts[2] = {0}; // Notes have a limit of their own, so that they hide no warning.
+    const struct ranked *a = left;
+    const struct ranked *b = right;
+    return a->served_ms != b->served_ms ? (a->served_ms < b->served_ms ? 1 : -1)
+                                        : (a->place > b->place) - (a->place < b->place);
+}
+
+/* Returns a new array that ends with a NULL subject. Subjects without a subscription come first,
+ * and then the most recently served, so that forgotten groups hide nothing. */
+static struct ranked *rank(json_t *subjects)
+{
+    struct ranked *ranks = mem_zalloc((json_object_size(subjects) + 1) * sizeof *ranks);
+    size_t count = 0;
     const char *subject;
     json_t *observations;
     json_object_foreach(subjects, subject, observations)
     {
+        json_int_t served_ms = 0;
+        for (size_t i = 0; i < json_array_size(observations); i++) {
+            served_ms = i64_max(
+                served_ms, json_member_number(json_array_get(observations, i), "lastServedTime"));
+        }
+        bool of_messages =
+            strcmp(json_member_word(json_array_get(observations, 0), "work"), "messages") == 0;
+        ranks[count] = (struct ranked){
+            subject, observations, served_ms == 0 && !of_messages ? INT64_MAX : served_ms, count};
+        count++;
+    }
+    qsort(ranks, count, sizeof *ranks, latest_first);
+    return ranks;
+}
+
+/* `count` subjects were left out here. The servers may have left out more. */
+static void note_omitted(const struct judge *judge, enum observation_kind kind,
+                         enum finding_code code, size_t count, json_t *findings)
+{
+    json_int_t unsent = 0;
+    for (size_t i = 0; count > 0 && i < json_array_size(judge->facts->reports); i++) {
+        const json_t *omitted =
+            json_object_get(json_array_get(judge->facts->reports, i), "omitted");
+        json_int_t sum = i64_min(json_member_number(omitted, observation_word(kind)), INT32_MAX);
+        for (size_t v = 0; v < OUTPUT_COUNT(variants); v++) {
+            sum += variants[v].main != kind
+                       ? 0
+                       : i64_min(json_member_number(omitted, observation_word(variants[v].kind)),
+                                 INT32_MAX);
+        }
+        unsent = i64_max(unsent, sum);
+    }
+    if (count > 0) {
+        finding_add(findings, FINDING_FINDINGS_OMITTED, finding_code_name(code),
+                    json_pack("{s:s, s:I}", "finding", finding_code_name(code), "count",
+                              (json_int_t)count + unsent));
+    }
+}
+
+/* Each kind of reader gets its own remedy. */
+static void choose_letter_remedy(json_t *totals, const json_t *observations)
+{
+    bool read = false;
+    for (size_t i = 0; i < json_array_size(observations); i++) {
+        read |= json_object_get(json_array_get(observations, i), "reader") != NULL;
+    }
+    if (!read) {
+        json_object_set_new(totals, "unread", json_true());
+    }
+}
+
+static void conclude(const struct judge *judge, enum observation_kind kind, json_t *subjects,
+                     enum finding_code code, json_t *findings)
+{
+    size_t counts[2] = {0}; // Notes have a limit of their own, so that they hide no warning.
+    size_t omitted = 0;
+    struct ranked *ranks = rank(subjects);
+    for (const struct ranked *at = ranks; at->subject != NULL; at++) {
+        const char *subject = at->subject;
+        json_t *observations = at->observations;
         json_t *totals = totals_of(kind, observations);
+        if (kind == OBSERVED_DEAD_LETTERS) {
+            choose_letter_remedy(totals, observations);
+        }
         bool tentative = is_tentative(judge, kind, observations, totals);
         if (kind == OBSERVED_PRODUCER_GROUP_SHARED) {
             // Scripts of release 0.5 read the strength of the evidence under this name.
@@ -348,8 +431,9 @@ static void conclude(const struct judge *judge, enum observation_kind kind, json
         json_t *hosts = json_object();
         bool hot = kind == OBSERVED_CONSUMER_LAG && json_array_size(observations) == 1 &&
                    json_object_get(json_array_get(observations, 0), "queue") != NULL;
-        bool added = holds(judge, kind, subject, observations, totals) &&
-                     counts[tentative]++ < APPLICATION_SUBJECTS_MAX;
+        bool true_of_it = holds(judge, kind, subject, observations, totals);
+        bool added = true_of_it && counts[tentative]++ < APPLICATION_SUBJECTS_MAX;
+        omitted += true_of_it && !added;
         for (size_t i = 0; added && i < json_array_size(observations); i++) {
             json_t *evidence = json_array_get(observations, i);
             json_object_update(evidence, totals);
@@ -367,21 +451,22 @@ static void conclude(const struct judge *judge, enum observation_kind kind, json
         json_decref(hosts);
         json_decref(totals);
     }
+    free(ranks);
+    note_omitted(judge, kind, code, omitted, findings);
 }
 
-static void conclude_work(json_t *subjects, enum finding_code code, json_t *findings)
+static void conclude_work(const struct judge *judge, enum observation_kind kind, json_t *findings)
 {
-    size_t count = 0;
-    const char *subject;
-    json_t *observations;
-    json_object_foreach(subjects, subject, observations)
-    {
-        if (count++ < APPLICATION_SUBJECTS_MAX) {
-            finding_add(findings, code, subject,
-                        code == FINDING_UNFINISHED_LOST ? evidence_of_loss(observations)
-                                                        : evidence_of_risk(observations));
-        }
+    size_t count = json_object_size(judge->subjects[kind]);
+    size_t shown = u64_min(count, APPLICATION_SUBJECTS_MAX);
+    struct ranked *ranks = rank(judge->subjects[kind]);
+    for (size_t i = 0; i < shown; i++) {
+        finding_add(findings, codes[kind], ranks[i].subject,
+                    kind == OBSERVED_UNFINISHED_LOST ? evidence_of_loss(ranks[i].observations)
+                                                     : evidence_of_risk(ranks[i].observations));
     }
+    free(ranks);
+    note_omitted(judge, kind, codes[kind], count - shown, findings);
 }
 
 void application_judge(const struct application_facts *facts, json_t *findings)
@@ -398,7 +483,7 @@ void application_judge(const struct application_facts *facts, json_t *findings)
     }
     for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
         if (kind == OBSERVED_UNFINISHED_AT_RISK || kind == OBSERVED_UNFINISHED_LOST) {
-            conclude_work(judge.subjects[kind], codes[kind], findings);
+            conclude_work(&judge, kind, findings);
         } else {
             conclude(&judge, kind, judge.subjects[kind], codes[kind], findings);
         }

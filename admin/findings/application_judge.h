@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/* The most subjects that are reported for one finding code; further ones are left out. */
+/* The most subjects that are reported for one finding code; a note counts the rest. */
 enum { APPLICATION_SUBJECTS_MAX = 50 };
 
 /* All members are borrowed. */

@@ -33,10 +33,10 @@
       "Look for a crash loop, or for code that creates a consumer for each task.")                 \
     X(CONSUMERS_OFFLINE, "consumers-offline", WARNING, "application",                              \
       "group {group} has a backlog of at least {messages} on {topics}, and no consumer "           \
-      "connected to {brokers}[ for at least {stillMs}]",                                           \
+      "connected to {brokers}[ for at least {stillMs}][; last served: {lastServedTime}]",          \
       "[That is normal for a job between its runs. {tentative}]If its consumers should be "        \
-      "running, start them, or check their credentials and their network. Only if the group is "   \
-      "no longer used, run `raftmq group delete {group}`.")                                        \
+      "running, start them, or check their credentials and their network. Only if the group "      \
+      "is no longer used, run `raftmq group delete {group}`.")                                     \
     X(CONSUMERS_IDLE, "consumers-idle", NOTE, "application",                                       \
       "group {group} has {consumers} consumers, but topic {topic} has a queue count of "           \
       "{queueCount}, so some of them get none of its messages[; clients: {clients}]",              \
@@ -51,12 +51,14 @@
       "the progress of group {group} has stood at {queues} for {stillMs}; backlog: "               \
       "{messages}[; clients: {clients}]",                                                          \
       "[That is normal if a message takes so long, or the application commits rarely. "            \
-      "{tentative}]Check that the application commits or acknowledges, and look for a listener "   \
-      "that hangs or keeps failing, with a thread dump and the consumer's log. [A skip or reset "  \
-      "has not helped: restart the consumer, since its listener may still hang on an earlier "     \
-      "message. {afterSkip}]The number after @ is the first message that is not committed. If "    \
-      "the log shows that this one cannot be processed, give it up with `raftmq offset skip -g "   \
-      "{group} TOPIC/BROKER/QUEUE@OFFSET`.")                                                       \
+      "{tentative}]Check that the application commits or acknowledges, and look for a "            \
+      "listener that hangs or keeps failing, with a thread dump and the consumer's log. [A "       \
+      "skip or reset has not helped: restart the consumer, since its listener may still hang "     \
+      "on an earlier message. {afterSkip}]The number after @ is the first message that is "        \
+      "not committed. If the log shows that this one cannot be processed, give it up with "        \
+      "`raftmq offset skip -g {group} TOPIC/BROKER/QUEUE@OFFSET`.[ If the application keeps "      \
+      "its offsets elsewhere, as Flink does, run `raftmq group create {group} -A "                 \
+      "+offsets.elsewhere=true`.{pulls}]")                                                         \
     X(QUEUE_HOT, "queue-hot", NOTE, "application",                                                 \
       "group {group} is at least {messages} messages behind, and {queue} has most of the "         \
       "topic's messages in its broker group[; clients: {clients}]",                                \
@@ -84,9 +86,14 @@
       "the log of each consumer before the messages become dead letters. A consumer that pops "    \
       "must also acknowledge within its invisible time, or extend that.")                          \
     X(DEAD_LETTERS, "dead-letters", WARNING, "application",                                        \
-      "group {group} has dead letters; unresolved: up to {count}",                                 \
-      "Examine them with `raftmq dlq show {group}`. Then redeliver them with `raftmq dlq replay "  \
-      "{group} --all`, or discard them with `raftmq dlq purge {group} --yes`.")                    \
+      "group {group} has dead letters; unresolved: up to {count}[; group {reader} consumes "       \
+      "them]",                                                                                     \
+      "[If {reader} is meant to handle them, run `raftmq group create {group} -A "                 \
+      "+dead.letter.handler={reader}`. What it has finished is then resolved. A replay would "     \
+      "deliver those letters a second time.][Their handler {handler} began after the oldest "      \
+      "ones, so it will not resolve them. ][Examine them with `raftmq dlq show {group}`. "         \
+      "Then redeliver them with `raftmq dlq replay {group} --all`, or discard them with "          \
+      "`raftmq dlq purge {group} --yes`.{unread}]")                                                \
     X(FILTER_MATCHES_NOTHING, "filter-matches-nothing", NOTE, "application",                       \
       "the filter `{filter}` of group {group} has matched none of the last {messages} "            \
       "messages of topic {topic}[; clients: {clients}]",                                           \

@@ -31,6 +31,11 @@ static const struct {
 
 static const char *const severity_words[] = {"critical", "problem", "warning", "note"};
 
+const char *finding_code_name(enum finding_code code)
+{
+    return rows[code].code;
+}
+
 bool finding_has_code(const json_t *finding, enum finding_code code)
 {
     return strcmp(json_member_word(finding, "code"), rows[code].code) == 0;

@@ -60,6 +60,8 @@ enum { FINDING_LIST_MAX = 64 }; /* The most items in a list of a finding's evide
  * evidence is merged: lists are united, and other members keep their first value. */
 void finding_add(json_t *findings, enum finding_code code, const char *subject, json_t *evidence);
 
+/* Returns the code as findings have it, such as "node-down". */
+const char *finding_code_name(enum finding_code code);
 bool finding_has_code(const json_t *finding, enum finding_code code);
 
 /* Appends a row for a check of `doctor` that passed: {check, subject, status, detail}. */

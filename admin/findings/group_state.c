@@ -57,6 +57,7 @@ static const struct {
     {FINDING_FIFO_UNORDERED, MISCONFIGURED},
     {FINDING_TOPIC_MISSING, MISCONFIGURED},
     {FINDING_CONSUMERS_OFFLINE, UNATTENDED},
+    {FINDING_SUBSCRIPTION_UNSERVED, UNATTENDED},
     {FINDING_CONSUMER_LAG, LAGGING},
     {FINDING_QUEUE_HOT, LAGGING},
     {FINDING_DEAD_LETTERS, DEAD_LETTERS},
@@ -84,7 +85,7 @@ static bool all_have(const json_t *parts, const char *key)
 static struct figure figure_of(const json_t *object, const char *key)
 {
     const json_t *value = json_object_get(object, key);
-    return (struct figure){!json_is_number(value), json_number_value(value)};
+    return figure_if(json_is_number(value), json_number_value(value));
 }
 
 static void add_figures(struct consumer_figures *totals, const json_t *part)
@@ -96,7 +97,7 @@ static void add_figures(struct consumer_figures *totals, const json_t *part)
 
 static void set_figure(json_t *group, const char *key, enum figure_kind kind, struct figure figure)
 {
-    if (!figure.unknown) {
+    if (figure_is_known(figure)) {
         json_object_set_new(group, key,
                             kind == FIGURE_RATE ? json_real(figure.value)
                                                 : json_integer((json_int_t)figure.value));
@@ -156,7 +157,7 @@ static enum state state_by_figures(const json_t *group, const struct own_finding
 {
     struct consumer_figures figures = {0};
     add_figures(&figures, group);
-    if (figures.members.unknown) {
+    if (!figure_is_known(figures.members)) {
         const json_t *online = json_object_get(group, "online");
         return online == NULL ? UNKNOWN : json_is_true(online) ? ONLINE : OFFLINE;
     }
@@ -167,10 +168,10 @@ static enum state state_by_figures(const json_t *group, const struct own_finding
         return BLOCKED;
     }
     // Release 0.6 gives only the second.
-    const struct figure age = figures.wait_ms.unknown ? figures.lag_ms : figures.wait_ms;
-    bool tracked = figures.queues.value > 0 && !age.unknown;
+    const struct figure age = !figure_is_known(figures.wait_ms) ? figures.lag_ms : figures.wait_ms;
+    bool tracked = figures.queues.value > 0 && figure_is_known(age);
     bool late = tracked && own->delay_ms > 0 && age.value >= (double)own->delay_ms;
-    json_int_t retries = figures.retries.unknown ? 0 : (json_int_t)figures.retries.value;
+    json_int_t retries = !figure_is_known(figures.retries) ? 0 : (json_int_t)figures.retries.value;
     // A popped message grows old while it is retried, however fast the consumers are.
     if (retries > 0 && (!late || retries >= json_member_number(group, "lag") / 2)) {
         return RETRYING;

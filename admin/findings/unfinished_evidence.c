@@ -48,8 +48,10 @@ static json_t *evidence_of_owner(const json_t *observations)
     const json_t *first = json_array_get(observations, 0);
     json_t *brokers = json_array();
     json_int_t count = 0;
+    bool pulls = false;
     for (size_t i = 0; i < json_array_size(observations); i++) {
         const json_t *each = json_array_get(observations, i);
+        pulls |= is_set(each, "pulls");
         json_array_extend(brokers, json_object_get(each, "brokers"));
         if (__builtin_add_overflow(count, json_member_number(each, "count"), &count)) {
             count = INT64_MAX;
@@ -63,6 +65,7 @@ static json_t *evidence_of_owner(const json_t *observations)
             named = true;
         }
     }
+    flag(evidence, "pulls", pulls);
     flag(evidence, "ofMessages", named && has_word(first, "work", "messages"));
     flag(evidence, "ofDeadLetters", named && has_word(first, "work", "deadLetters"));
     flag(evidence, "ofOthers", !named);
@@ -85,6 +88,7 @@ json_t *evidence_of_risk(const json_t *observations)
 {
     json_t *evidence = evidence_of_owner(observations);
     const json_t *first = take(evidence, observations, LOWEST, "deadlineTime");
+    take(evidence, observations, HIGHEST, "lastServedTime");
     bool ahead = !is_set(first, "deadlinePassed");
     json_object_set(evidence, "deadlineRule", json_object_get(first, "deadlineRule"));
     flag(evidence, "deadlinePassed", !ahead);

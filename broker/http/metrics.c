@@ -206,6 +206,10 @@ static const struct named_family {
      "Bytes of a topic's messages in the log, the store and the archive."},
     {"raftmq_dead_letter_messages", METER_DEAD_LETTERS, 0,
      "Dead-letter messages from the oldest unresolved one on."},
+    {"raftmq_group_unfinished_deadline_timestamp_seconds", METER_UNFINISHED, METERED_DEADLINE_MS,
+     "When retention can delete the first of a group's work that is at risk; 0 if none is."},
+    {"raftmq_group_unfinished_lost", METER_UNFINISHED, METERED_LOST,
+     "A group's lost messages or transactions that no operator has dismissed."},
 };
 
 struct scrape {
@@ -330,6 +334,13 @@ static void put_row(struct prometheus *writer, const struct named_family *family
     static const char *const types[METERED_TYPES] = {"normal", "transaction", "delay"};
     if (family->meter == METER_QUOTA) {
         put_quota_row(writer, family->value, row);
+        return;
+    }
+    if (family->meter == METER_UNFINISHED) {
+        uint64_t value = row->values[family->value];
+        prometheus_label(writer, "kind", row->topic);
+        prometheus_label(writer, "group", row->group);
+        prometheus_sample(writer, family->value == METERED_DEADLINE_MS ? value / 1000 : value);
         return;
     }
     if (row->topic.size > 0) {

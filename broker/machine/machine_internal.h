@@ -7,6 +7,7 @@
 
 #include "broker/machine/consumers/loss_table.h"
 #include "broker/machine/consumers/pop_table.h"
+#include "broker/machine/consumers/subscription_table.h"
 #include "broker/machine/delays/delay_table.h"
 #include "broker/machine/hooks.h"
 #include "broker/machine/identity/identity.h"
@@ -258,6 +259,7 @@ struct machine {
     uint64_t relocated_size;
     struct early_deletion early_deletion;
     struct loss_table losses;
+    struct subscription_table subscriptions;
     struct clock_steps clock_steps;
 
     struct paged *paged;
@@ -442,6 +444,7 @@ struct offset_row *offset_row_find(const struct machine *machine, struct slice g
 /* Forget all offsets in a topic, or all of a group. */
 void offsets_delete_topic(struct machine *machine, struct topic *deleted);
 void offsets_delete_group(struct machine *machine, struct slice group);
+void offsets_delete_pair(struct machine *machine, struct slice group, struct slice topic);
 enum status offsets_load(struct machine *machine, struct slice key, struct slice value);
 void offsets_checkpoint(struct machine *machine, struct kv_batch *batch);
 uint64_t offsets_hash(const struct machine *machine);

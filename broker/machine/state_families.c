@@ -44,6 +44,7 @@ static enum status head_load(struct machine *machine, struct slice key, struct s
     LOADED(PACK_STATE, PACKS, "a record of packs", history_state_load)                             \
     LOADED(GROUP, GROUPS, "a consumer group", group_load)                                          \
     LOADED(OFFSETS, OFFSETS, "consumer offsets", offsets_load)                                     \
+    LOADED(SUBSCRIPTION, SUBSCRIPTIONS, "a subscription", subscription_load)                       \
     LOADED(LOCK, LOCKS, "a queue lock", lock_load)                                                 \
     LOADED(MODE, MODES, "a request mode", mode_load)                                               \
     LOADED(POPPED, POPS, "a popped message", popped_load)                                          \

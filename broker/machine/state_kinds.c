@@ -220,6 +220,23 @@ KIND(OFFSETS,
     .carry = RUNS(carry_offset),
     .remains = KEEPS(IN_STEPS))
 
+/* When each consumer group's reading of a topic was last served, and what it is owed. */
+KIND(SUBSCRIPTIONS,
+    .checkpoint = RUNS(subscriptions_checkpoint),
+    .hash = RUNS(subscriptions_hash),
+    .close = RUNS(subscriptions_close),
+    .entry_ended = KEEPS("The leader logs a LAPSE."),
+    .topic_deleted = DROPS(subscriptions_delete_topic),
+    .topic_grown = RUNS(subscriptions_topic_grown),
+    .front_deleted = KEEPS("losses_settle() counts what it has missed."),
+    .log_trimmed = KEEPS(NO_LOG),
+    .offset_reset = KEEPS("It follows every change of an offset."),
+    .progress_deleted = DROPS(subscriptions_delete_group),
+    .group_deleted = KEEPS("It goes with its offsets."),
+    .promoted = KEEPS("A pull below a start lowers it."),
+    .carry = KEEPS("A carried offset begins and serves it."),
+    .remains = KEEPS(NO_MESSAGE))
+
 /* Queue locks of orderly consumers. */
 KIND(LOCKS,
     .checkpoint = RUNS(locks_checkpoint),

@@ -275,6 +275,10 @@
         "`group`, `topic`, `queueId`, `offset`, optional `again`",                                 \
         "[Skips that message](offsets.md#skip-one-message) if the group is at it. Returns "        \
         "`replayedMax` and `held`")                                                                \
+    SERVED(UNSUBSCRIBE, 7265, LEADER, ACL_DELETE, GROUP_FIELD, MESSAGES, 0, process_unsubscribe,   \
+        "`group`, `topic`",                                                                        \
+        "[Ends that subscription](subscriptions.md), unless a consumer reads the topic. A "        \
+        "rehearsal returns `unread`")                                                              \
     SERVED(SUMMARY, 7280, LEADER, ACL_GET | ACL_LIST, STORED, NOTHING, 0, process_summary,         \
         "`table` (topics, groups or lags), optional `raftmqPage`",                                 \
         "Returns one page of `rows`, and in `next` the `raftmqPage` of the following one. "        \

@@ -24,6 +24,8 @@
 #define GROUP_ADMIN_PRODUCER "raftmq-admin"
 /* Its offsets say which dead-letter messages `raftmq dlq` has resolved. */
 #define GROUP_DEAD_LETTERS "RAFTMQ_DEAD_LETTERS"
+/* The default group of `raftmq bench`, and the prefix of those that it makes up. */
+#define GROUP_BENCH "raftmq-bench"
 #define GROUP_CLIENT_INNER_PRODUCER "CLIENT_INNER_PRODUCER"
 
 /* Topic permissions (PermName). */

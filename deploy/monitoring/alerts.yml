@@ -215,19 +215,23 @@ groups:
           summary: "{{ $labels.consumer_group }} has dead-letter messages. Replay or purge them."
 
       - alert: RaftmqUnfinishedAtRisk
-        expr: min by (cluster, kind) (raftmq_unfinished_deadline_timestamp_seconds > 0)
+        # The second line serves brokers before release 0.8, which name no group.
+        expr: >-
+          min by (cluster, kind, group) (raftmq_group_unfinished_deadline_timestamp_seconds > 0)
+          or on (cluster, kind) min by (cluster, kind) (raftmq_unfinished_deadline_timestamp_seconds > 0)
         for: 1m
         labels: {severity: warning, finding: unfinished-at-risk}
         annotations:
-          summary: "Retention in {{ $labels.cluster }} can delete unfinished work ({{ $labels.kind }}) from about {{ $value | humanizeTimestamp }}. Run raftmq doctor."
+          summary: "Retention in {{ $labels.cluster }} can delete unfinished work ({{ $labels.kind }}{{ with $labels.group }} of {{ . }}{{ end }}) from about {{ $value | humanizeTimestamp }}. Run raftmq doctor."
 
       - alert: RaftmqUnfinishedLost
-        expr: sum by (cluster, kind) (raftmq_unfinished_lost_undismissed) > 0
-        # A group that has left a topic counts only while it is offline, as during a restart.
+        expr: >-
+          sum by (cluster, kind, group) (raftmq_group_unfinished_lost) > 0
+          or on (cluster, kind) sum by (cluster, kind) (raftmq_unfinished_lost_undismissed) > 0
         for: 5m
         labels: {severity: critical, finding: unfinished-lost}
         annotations:
-          summary: "Retention in {{ $labels.cluster }} has deleted unfinished work ({{ $labels.kind }}). Run raftmq loss list."
+          summary: "Retention in {{ $labels.cluster }} has deleted unfinished work ({{ $labels.kind }}{{ with $labels.group }} of {{ . }}{{ end }}). Run raftmq loss list."
 
       - alert: RaftmqAccessDenials
         expr: sum by (cluster) (rate(raftmq_access_denials_total[5m])) > 1

@@ -527,6 +527,23 @@ tests:
               summary: "Retention in c has deleted unfinished work (messages). Run raftmq loss list."
       - {alertname: RaftmqUnfinishedLost, eval_time: 20m, exp_alerts: []}
 
+  # Each group has its own alert, which can be silenced.
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_unfinished_lost_undismissed{cluster="c",node_id="broker-a",member="1",kind="messages"}'
+        values: 1x9
+      - series: 'raftmq_group_unfinished_lost{cluster="c",node_id="broker-a",member="1",kind="messages",group="billing"}'
+        values: 1x9
+      - series: 'raftmq_group_unfinished_lost{cluster="c",node_id="broker-a",member="1",kind="messages",group="shipping"}'
+        values: 0x9
+    alert_rule_test:
+      - alertname: RaftmqUnfinishedLost
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, finding: unfinished-lost, cluster: "c", kind: "messages", group: "billing"}
+            exp_annotations:
+              summary: "Retention in c has deleted unfinished work (messages of billing). Run raftmq loss list."
+
   # Transactions whose checker said rollback raise no alert.
   - interval: 1m
     input_series:

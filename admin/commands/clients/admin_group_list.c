@@ -30,7 +30,8 @@ static const struct column state_columns[] = {{"GROUP", "group"},
                                               {"RETRYING", "retriesWaiting"},
                                               {"DEAD", "deadLetters"},
                                               {"TOPICS", "topicText"},
-                                              {"FINISHED", "finishRate"}};
+                                              {"FINISHED", "finishRate"},
+                                              {"LAST SERVED", "lastServedTime"}};
 
 struct ranked {
     json_t *item;

@@ -195,8 +195,8 @@ const struct cli_command loss_commands[] = {
         .notes =
             "RULE is age (fileReservedTime), size (logSizeMax), disk (full disks), topic (its\n"
             "own retention), spare-time (unfinishedReservedTimeMs) or spare-space\n"
-            "(unfinishedDiskRatio). A loss is not AWAITED, and raises no finding, while its\n"
-            "group broadcasts or reads only other topics. The group (others) sums up the\n"
+            "(unfinishedDiskRatio). A loss is not AWAITED, and raises no finding, if its\n"
+            "group keeps its offsets elsewhere. The group (others) sums up the\n"
             "losses beyond 1024 records of a kind. `raftmq doctor` gives the remedies.\n",
         .flags = list_flags,
         .options_size = sizeof(struct loss_options),
@@ -207,8 +207,10 @@ const struct cli_command loss_commands[] = {
         .verb = "dismiss",
         .arguments = "",
         .summary = "Remove records of lost work, which ends their finding and alert",
-        .notes = "It prints each record that it removes. A record that grows meanwhile stays, and\n"
-                 "the command then fails.\n",
+        .notes =
+            "It prints each record that it removes. A record that grows meanwhile stays, and\n"
+            "the command then fails. What an absent group loses afterwards is recorded when it\n"
+            "returns.\n",
         .flags = dismiss_flags,
         .options_size = sizeof(struct loss_options),
         .run = run_dismiss,

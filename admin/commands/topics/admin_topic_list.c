@@ -23,7 +23,8 @@ static const struct column settings_columns[] = {
     {"BROKER", "broker"}, {"READ", "readQueues"}, {"WRITE", "writeQueues"},
     {"PERM", "perm"},     {"ORDER", "order"},     {"ATTRIBUTES", "attributes"}};
 
-static const struct column consumer_columns[] = {{"CONSUMER GROUP", "group"}, {"LAG", "lag"}};
+static const struct column consumer_columns[] = {
+    {"CONSUMER GROUP", "group"}, {"LAG", "lag"}, {"LAST SERVED", "lastServedTime"}};
 
 static const struct column queue_columns[] = {{"BROKER", "broker"},     {"QUEUE", "queue"},
                                               {"MIN", "min"},           {"MAX", "max"},
@@ -99,6 +100,9 @@ static void add_detail(json_t *row, json_t *detail)
         json_object_set(row, settings[i], json_object_get(detail, settings[i]));
     }
     json_object_set_new(row, "consumers", consumers);
+    if (json_member_number(row, "queue") == 0) {
+        json_object_set(row, "lastServed", json_object_get(detail, "lastServed"));
+    }
 }
 
 /* Appends the topic's queues in one broker group to `rows`. Sets *withheld if the user lacks the
@@ -122,7 +126,10 @@ static enum cli_exit describe_at(struct cli *cli, const char *topic,
     for (size_t i = first; detail != NULL && i < json_array_size(rows); i++) {
         add_detail(json_array_get(rows, i), detail);
     }
-    if (json_is_true(json_object_get(detail, "truncated"))) {
+    if (json_member_number(detail, "omitted") > 0) {
+        cli_fail(cli, CLI_OK, "%.*s has %lld more consumer groups of %s than are shown",
+                 SLICE_ARGS(group->name), json_member_number(detail, "omitted"), topic);
+    } else if (json_is_true(json_object_get(detail, "truncated"))) {
         cli_fail(cli, CLI_OK, "%.*s has more consumer groups of %s than are shown",
                  SLICE_ARGS(group->name), topic);
     }
@@ -146,12 +153,20 @@ static void print_details(FILE *out, const json_t *queues)
     json_t *settings = json_array();
     json_t *consumers = json_array();
     json_t *lags = json_object();
+    json_t *served = json_object();
     const char *group;
     json_t *lag;
     for (size_t i = 0; i < json_array_size(queues); i++) {
         json_t *row = json_array_get(queues, i);
         if (json_member_number(row, "queue") == 0 && json_object_get(row, "perm") != NULL) {
             json_array_append(settings, row);
+        }
+        json_t *time;
+        json_object_foreach(json_object_get(row, "lastServed"), group, time)
+        {
+            if (json_integer_value(time) >= json_member_number(served, group)) {
+                json_object_set(served, group, time);
+            }
         }
         json_object_foreach(json_object_get(row, "consumers"), group, lag)
         {
@@ -162,8 +177,11 @@ static void print_details(FILE *out, const json_t *queues)
     }
     json_object_foreach(lags, group, lag)
     {
-        json_array_append_new(consumers, json_pack("{s:s, s:O}", "group", group, "lag", lag));
+        json_array_append_new(consumers,
+                              json_pack("{s:s, s:O, s:O*}", "group", group, "lag", lag,
+                                        "lastServedTime", json_object_get(served, group)));
     }
+    json_decref(served);
     json_decref(lags);
     print_section(out, settings, settings_columns, OUTPUT_COUNT(settings_columns));
     print_section(out, consumers, consumer_columns, OUTPUT_COUNT(consumer_columns));

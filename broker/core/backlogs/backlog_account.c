@@ -3,6 +3,7 @@
 
 #include "broker/machine/consumers/losses.h"
 #include "broker/machine/consumers/pops.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/retention/log_sizes.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/segments/imports.h"
@@ -47,7 +48,7 @@ static struct topic_account *account_topic(struct backlog_account *account,
         found->mean_size = topic_mean_size(topic);
         found->queue_count = topic->queue_count;
         for (uint32_t i = 0; i < found->queue_count; i++) {
-            found->queues[i] = (struct queue_floors){INT64_MAX, INT64_MAX};
+            found->queues[i] = (struct queue_floors){INT64_MAX, INT64_MAX, INT64_MAX, 0};
         }
         map_put(&account->topics, &found->node, slice_of(&found->id, sizeof found->id));
     }
@@ -106,6 +107,21 @@ uint64_t transactions_spare_ms(const struct broker *broker, const struct topic *
     return u64_max(backlogs_spare_ms(broker, topic), backlogs_spare_ms(broker, NULL));
 }
 
+uint64_t backlogs_owed_ms(const struct broker *broker, const struct topic *topic)
+{
+    const uint64_t unset_ms = UINT64_C(30) * 24 * 3600 * 1000;
+    uint64_t ms = transactions_spare_ms(broker, topic);
+    return ms != 0 ? ms
+                   : u64_max(unset_ms, u64_max(own_retention_ms(broker, topic),
+                                               live_retention_ms(&broker->live)));
+}
+
+uint64_t backlogs_serve_period_ms(const struct broker *broker)
+{
+    enum { PERIODS = 8, PERIOD_MAX_MS = 3600 * 1000 };
+    return u64_min(backlogs_owed_ms(broker, NULL) / PERIODS, PERIOD_MAX_MS);
+}
+
 /* --- Measuring ---------------------------------------------------------------------------- */
 
 /* Returns the backlog's first offset in the queue, or the queue's end. After a failed read it is
@@ -119,7 +135,8 @@ static int64_t first_unfinished(struct machine *machine, const struct backlog *b
                                                          &first, &(struct index_entry){0});
         first = status == STATUS_OK || status == STATUS_NOT_FOUND ? first : 0;
     }
-    if (backlog->pulls) {
+    if (backlog->pulls && i64_max(topic_reader_offset(reader, queue), queue->offset_first) <
+                              topic_reader_end(reader, queue)) {
         first = i64_min(first, topic_reader_offset(reader, queue));
     }
     if (topic_reader_pops(machine, reader)) {
@@ -128,6 +145,13 @@ static int64_t first_unfinished(struct machine *machine, const struct backlog *b
     }
     enum status status = machine_index_status(machine);
     return i64_max(queue->offset_first, status == STATUS_OK || status == STATUS_BUSY ? first : 0);
+}
+
+/* The offset from which the backlog is owed nothing; INT64_MAX if there is none. */
+static int64_t owed_end(const struct backlog *backlog, const struct topic_reader *reader,
+                        const struct queue *queue)
+{
+    return backlog->lite_position != UINT64_MAX ? INT64_MAX : topic_reader_end(reader, queue);
 }
 
 static void note_oldest(struct machine *machine, const struct queue *queue, int64_t offset,
@@ -175,7 +199,8 @@ bool account_measure(struct broker *broker, struct backlog_account *account,
         const struct queue *queue = &reader.topic->queues[i];
         int64_t first = first_unfinished(machine, backlog, &reader, queue);
         if (first < queue->offset_next) {
-            span += (uint64_t)(queue->offset_next - first);
+            span += (uint64_t)i64_max(
+                1, i64_min(queue->offset_next, owed_end(backlog, &reader, queue)) - first);
             note_oldest(machine, queue, first, &sum);
         }
         missed += (uint64_t)i64_max(0, queue->offset_first - topic_reader_offset(&reader, queue));
@@ -242,7 +267,12 @@ static void forecast(const struct broker *broker, struct backlog_account *accoun
         return;
     }
     backlog->life = spare_life(&facts);
-    if (facts.age_ms >= backlog->life.ms / 2 && work_is_awaited(broker, &backlog->owner)) {
+    if (facts.age_ms < backlog->life.ms / 2) {
+        return;
+    }
+    const struct subscription_row *row = work_subscription(broker->machine, &backlog->owner);
+    if (row == NULL || !row->muted) {
+        backlog->served_ms = work_served_ms(broker, &backlog->owner);
         buf_put(&account->at_risk, (const void *)&backlog, sizeof(void *));
     }
 }
@@ -262,14 +292,17 @@ static void judge_transactions(const struct broker *broker, struct backlog_accou
 }
 
 /* Charges a backlog that retention has reached to the budget. Returns false if it does not fit. */
-static bool charge(struct backlog_account *account, const struct topic *topic, uint64_t size,
-                   const int64_t *firsts)
+static bool charge(struct backlog_account *account, const struct topic_reader *reader,
+                   const struct backlog *backlog, const int64_t *firsts)
 {
+    const struct topic *topic = reader->topic;
+    uint64_t size = backlog->size;
     struct topic_account *sums = account_topic(account, topic);
     uint64_t added = 0;
     uint64_t packed = 0;
     for (uint32_t i = 0; i < sums->queue_count; i++) {
         int64_t end = i64_min(sums->queues[i].charged, topic->queues[i].offset_next);
+        end = i64_min(end, owed_end(backlog, reader, &topic->queues[i]));
         added += (uint64_t)i64_max(0, end - firsts[i]);
         packed +=
             (uint64_t)i64_max(0, i64_min(end, queue_local_first(&topic->queues[i])) - firsts[i]);
@@ -278,7 +311,10 @@ static bool charge(struct backlog_account *account, const struct topic *topic, u
         return false;
     }
     for (uint32_t i = 0; i < sums->queue_count; i++) {
-        sums->queues[i].charged = i64_min(sums->queues[i].charged, firsts[i]);
+        // Others share only the space of a backlog that reaches the queue's end.
+        if (owed_end(backlog, reader, &topic->queues[i]) == INT64_MAX) {
+            sums->queues[i].charged = i64_min(sums->queues[i].charged, firsts[i]);
+        }
     }
     sums->spared_size += packed * sums->mean_size;
     account->spared_size += packed * sums->mean_size;
@@ -309,10 +345,17 @@ bool account_judge(struct broker *broker, struct backlog_account *account, struc
         machine_index_status(broker->machine) == STATUS_OK && backlog->oldest_ms != UINT64_MAX;
     bool reached = facts.age_ms >= facts.retention_ms ||
                    (!account->limits.archives && backlog->position < account->limits.due);
-    backlog->refused = known && reached && facts.spare_ms != 0 &&
-                       !charge(account, reader.topic, backlog->size, firsts);
+    backlog->refused =
+        known && reached && facts.spare_ms != 0 && !charge(account, &reader, backlog, firsts);
     for (uint32_t i = 0; !backlog->refused && i < sums->queue_count; i++) {
-        sums->queues[i].kept = i64_min(sums->queues[i].kept, firsts[i]);
+        struct queue_floors *floors = &sums->queues[i];
+        int64_t end = owed_end(backlog, &reader, &reader.topic->queues[i]);
+        floors->kept = i64_min(floors->kept, firsts[i]);
+        if (end == INT64_MAX) {
+            floors->open = i64_min(floors->open, firsts[i]);
+        } else if (firsts[i] < end) {
+            floors->lapsed_end = i64_max(floors->lapsed_end, end);
+        }
         sums->has_floor = true;
     }
     uint64_t before = account->forecast.used;

@@ -6,8 +6,10 @@
 #include "broker/core/broker.h"
 
 struct queue_floors {
-    int64_t kept;    /* The lowest offset of the backlogs that were not refused. */
-    int64_t charged; /* The same of those that the budget pays for. */
+    int64_t kept;       /* The lowest offset of the backlogs that were not refused. */
+    int64_t charged;    /* The same of those that the budget pays for. */
+    int64_t open;       /* The same of those that have not lapsed. */
+    int64_t lapsed_end; /* The others are owed nothing from here on. */
 };
 
 struct topic_account {

@@ -5,6 +5,8 @@
 #include "broker/machine/transactions/transaction_states.h"
 #include "common/base/min_max.h"
 
+#include <stdlib.h>
+
 enum {
     WORK_PER_TURN = LIMITS_PICK(8192, 256), /* In queues, as the costs below. */
     ITEM_COST = 8,
@@ -26,11 +28,23 @@ static void go_to(struct pass *pass, enum pass_step step)
     buf_clear(&pass->cursor);
 }
 
+static int latest_first(const void *left, const void *right)
+{
+    const struct backlog *a = *(const struct backlog *const *)left;
+    const struct backlog *b = *(const struct backlog *const *)right;
+    return a->served_ms != b->served_ms ? (a->served_ms < b->served_ms ? 1 : -1)
+                                        : slice_compare(a->node.key, b->node.key);
+}
+
 static void finish(struct broker *broker, struct pass *pass)
 {
     struct backlog_account *account = pass->next;
     uint64_t due = broker->backlogs->limits.due;
     broker->backlogs->news |= pass->done->limits.due < due && backlogs_spare_ms(broker, NULL) != 0;
+    if (account->at_risk.size > 0) {
+        qsort(account->at_risk.data, account->at_risk.size / sizeof(void *), sizeof(void *),
+              latest_first);
+    }
     account->known_ms = pass->began_log_ms;
     account->known_index = pass->began_index;
     pass->next = pass->done;
@@ -88,6 +102,7 @@ static void on_reader(void *context, const struct topic_reader *reader)
 {
     struct broker *broker = context;
     struct pass *pass = &broker->backlogs->main;
+    reader_keep_up(broker, reader);
     uint64_t count = topic_reader_unfinished(broker->machine, reader);
     if (count > 0) {
         struct backlog *backlog = account_backlog(pass->next, &reader->owner);

@@ -45,6 +45,9 @@ struct backlogs {
     uint64_t logged_total;
 };
 
+/* Proposes what is due for this reader. Call it within store_attempt(). */
+void reader_keep_up(struct broker *broker, const struct topic_reader *reader);
+
 /* Writes a log line for each loss that has grown since the last call. */
 void loss_lines_write(struct broker *broker);
 

@@ -1,10 +1,12 @@
 /* Answers questions from the last complete account. */
 #include "broker/core/backlogs/backlog_passes.h"
-#include "broker/core/stats/group_account.h"
-#include "broker/machine/hooks.h"
+#include "broker/machine/consumers/losses.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/state/clock_steps.h"
 #include "broker/machine/transactions/transaction_states.h"
-#include "common/remoting/body_heartbeat.h"
+#include "common/base/min_max.h"
+
+#include <stdlib.h>
 
 static const struct backlog_account *last_account(const struct broker *broker)
 {
@@ -47,19 +49,52 @@ size_t backlogs_at_risk(const struct broker *broker, const struct backlog *const
     return last_account(broker)->at_risk.size / sizeof(void *);
 }
 
+const struct map *backlogs_all(const struct broker *broker)
+{
+    return &last_account(broker)->backlogs;
+}
+
 bool work_is_awaited(const struct broker *broker, const struct work_owner *owner)
 {
-    const struct client_group *members =
-        channels_group(&broker->channels, MEMBER_CONSUMER, owner->group);
-    int64_t offset;
-    if (owner->kind != WORK_MESSAGES || members == NULL) {
-        return true;
+    return owner->kind != WORK_MESSAGES || !group_is_untracked(broker->machine, owner->group);
+}
+
+uint64_t work_served_ms(const struct broker *broker, const struct work_owner *owner)
+{
+    const struct subscription_row *row = work_subscription(broker->machine, owner);
+    return row == NULL ? UINT64_MAX : subscription_served_ms(row);
+}
+
+struct ranked_loss {
+    uint64_t served_ms;
+    const struct loss *loss;
+};
+
+static int latest_first(const void *left, const void *right)
+{
+    const struct ranked_loss *a = left;
+    const struct ranked_loss *b = right;
+    return a->served_ms != b->served_ms ? (a->served_ms < b->served_ms ? 1 : -1)
+                                        : slice_compare(a->loss->node.key, b->loss->node.key);
+}
+
+void losses_awaited(const struct broker *broker, struct buf *out)
+{
+    const struct map *losses = machine_losses(broker->machine);
+    struct ranked_loss *ranks = mem_alloc((losses->count + 1) * sizeof *ranks);
+    size_t count = 0;
+    MAP_FOREACH(node, losses)
+    {
+        const struct loss *loss = CONTAINER_OF(node, struct loss, node);
+        if (work_is_awaited(broker, &loss->owner)) {
+            ranks[count++] = (struct ranked_loss){work_served_ms(broker, &loss->owner), loss};
+        }
     }
-    // A consumer of LMQs never subscribes to the topic that holds their messages.
-    bool reads_lmqs = lite_has_lmqs(broker->machine) &&
-                      !machine_offset_find(broker->machine, owner->group, owner->topic, 0, &offset);
-    return members->message_model != MODEL_BROADCASTING &&
-           (reads_lmqs || !group_has_left(broker, owner->group, owner->topic));
+    qsort(ranks, count, sizeof *ranks, latest_first);
+    for (size_t i = 0; i < count; i++) {
+        buf_put(out, (const void *)&ranks[i].loss, sizeof(void *));
+    }
+    free(ranks);
 }
 
 uint64_t backlogs_spared_size(const struct broker *broker, const struct topic *topic)
@@ -94,6 +129,17 @@ int64_t backlogs_floor(const struct broker *broker, const struct queue *queue)
     }
     return sums == NULL || (uint32_t)queue->id >= sums->queue_count ? INT64_MAX
                                                                     : sums->queues[queue->id].kept;
+}
+
+int64_t backlogs_next_owed(const struct broker *broker, const struct queue *queue, int64_t offset)
+{
+    const struct topic_account *sums = account_topic_find(last_account(broker), queue->topic);
+    offset = i64_max(offset, backlogs_floor(broker, queue));
+    if (sums == NULL || (uint32_t)queue->id >= sums->queue_count) {
+        return offset;
+    }
+    const struct queue_floors *floors = &sums->queues[queue->id];
+    return offset < floors->lapsed_end ? offset : i64_max(offset, floors->open);
 }
 
 uint64_t backlogs_known_ms(const struct broker *broker)

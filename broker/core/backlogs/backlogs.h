@@ -22,6 +22,7 @@ struct backlog {
     /* The estimated bytes from its oldest message to the ends of the queues. */
     uint64_t size;
     uint64_t oldest_ms;
+    uint64_t served_ms; /* As work_served_ms(). Only those at risk have it. */
     struct spare_life life;
     bool refused; /* Retention has reached it, and it does not fit. */
     /* private from here */
@@ -40,11 +41,22 @@ uint64_t backlog_deadline_ms(const struct broker *broker, const struct backlog *
 /* The same for one transaction; 0 unless it waits for an operator. */
 uint64_t transaction_deadline_ms(const struct broker *broker, const struct transaction *half);
 
-/* Lists the backlogs that have used half of their time, smallest first, except those that nobody
- * waits for. */
+/* All backlogs, as struct backlog.node. */
+const struct map *backlogs_all(const struct broker *broker);
+/* Lists the backlogs that have used half of their time, the most recently served first. It leaves
+ * out those whose absence the operator knows of. */
 size_t backlogs_at_risk(const struct broker *broker, const struct backlog *const **out);
-/* False if the consumer group is connected, and now broadcasts or reads only other topics. */
+/* Appends a pointer to each record of a loss that is awaited, in the same order. */
+void losses_awaited(const struct broker *broker, struct buf *out);
+/* False if the operator has said that the consumer group keeps its offsets elsewhere. */
 bool work_is_awaited(const struct broker *broker, const struct work_owner *owner);
+/* As subscription_served_ms(). Work without a subscription gets UINT64_MAX, and so comes first. */
+uint64_t work_served_ms(const struct broker *broker, const struct work_owner *owner);
+
+/* Of a dead-letter topic: the consumer group that the operator has named as its handler, or an
+ * empty name; and whether that group reads it from the first unresolved letter on. */
+struct slice letters_handler(const struct broker *broker, const struct topic *topic);
+bool letters_are_handled(const struct broker *broker, const struct topic *topic);
 
 /* The estimated bytes that are kept beyond the retention, in one topic or, with NULL, in all. */
 uint64_t backlogs_spared_size(const struct broker *broker, const struct topic *topic);
@@ -72,12 +84,19 @@ bool backlogs_take_news(struct broker *broker);
 /* The age up to which the topic's unfinished messages are spared; 0: the rule is off. NULL stands
  * for a topic without a retention of its own. */
 uint64_t backlogs_spare_ms(const struct broker *broker, const struct topic *topic);
+/* For how long an unserved subscription to the topic is owed new messages; UINT64_MAX: for ever.
+ * Accepts NULL, as above. Any replica may call this and the next. */
+uint64_t backlogs_owed_ms(const struct broker *broker, const struct topic *topic);
+/* How often the log learns that a subscription is still served. */
+uint64_t backlogs_serve_period_ms(const struct broker *broker);
 /* Whether any queue of the topic has a floor. */
 bool backlogs_spare_topic(const struct broker *broker, const struct topic *topic);
 /* The offset from which the queue's messages are spared; INT64_MAX: none is. It covers only the
  * messages that were stored before backlogs_known_ms(), and is 0 while no pass has ended. */
 int64_t backlogs_floor(const struct broker *broker, const struct queue *queue);
 uint64_t backlogs_known_ms(const struct broker *broker);
+/* The first offset from `offset` on that is above the floor and owed; INT64_MAX: there is none. */
+int64_t backlogs_next_owed(const struct broker *broker, const struct queue *queue, int64_t offset);
 
 /* The age up to which this expired transaction is spared; 0: it is not. */
 uint64_t backlogs_transaction_spare_ms(const struct broker *broker, const struct transaction *half);

@@ -118,13 +118,15 @@ enum status process_query_offset(struct broker *broker, struct request *request)
         tell(broker, request, &place, 0);
         return STATUS_OK;
     }
-    // The topic has expanded under this group, or it was away, so all that is here is unread.
-    if (status == STATUS_OK && zero && queue != NULL &&
-        queue_follows_reader(broker, place.group, queue)) {
-        tell(broker, request, &place, queue->offset_first);
-        return STATUS_OK;
+    status = status == STATUS_OK && zero && queue != NULL
+                 ? queue_first_owed(broker, place.group, queue, &offset)
+                 : STATUS_NOT_FOUND;
+    if (status == STATUS_OK) {
+        tell(broker, request, &place, offset);
     }
-    return request_fail(request, STATUS_NOT_FOUND, "the group has no offset for this queue yet");
+    return status != STATUS_NOT_FOUND
+               ? status
+               : request_fail(request, status, "the group has no offset for this queue yet");
 }
 
 static bool is_from_push_consumer(const struct request *request, struct slice group)

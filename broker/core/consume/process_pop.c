@@ -9,6 +9,7 @@
 #include "broker/core/consume/pop_look.h"
 #include "broker/core/consume/pop_watch.h"
 #include "broker/core/consume/processors.h"
+#include "broker/core/consume/serving.h"
 #include "broker/core/metadata/auto_create.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/quota/quotas.h"
@@ -250,6 +251,9 @@ static enum status serve(struct broker *broker, struct request *request, enum po
     pop.deadline_ms = wait_deadline_ms(broker, request, header->poll_ms);
     choose_rank(broker, request->command, &pop);
     note_lost_order(broker, request, header);
+    if (purpose != POP_TO_SHOW) {
+        serving_note(broker, header->group, header->topic);
+    }
     pop_watch_admit(broker, request->command, header->poll_ms, &pop);
     pops_serve(&broker->consume->pops, &pop);
     return STATUS_PENDING;

@@ -8,6 +8,7 @@
 #include "broker/core/consume/pull_check.h"
 #include "broker/core/consume/pull_look.h"
 #include "broker/core/consume/reset_notes.h"
+#include "broker/core/consume/serving.h"
 #include "broker/core/consume/suggestion.h"
 #include "broker/core/hooks.h"
 #include "broker/core/metadata/auto_create.h"
@@ -220,6 +221,7 @@ enum status process_pull(struct broker *broker, struct request *request)
     if (!request->was_held && pull.verdict <= POSITION_TRUSTED) {
         commit_offset(broker, request, &header, &state);
     }
+    serving_note_pull(broker, &pull, state.offset);
     status = take_note(broker, &pull);
     if (status == STATUS_PENDING) {
         return status;

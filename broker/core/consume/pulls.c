@@ -319,8 +319,9 @@ static void on_messages_read(struct broker *broker, void *context, enum status s
     free(reading);
 }
 
-static void note_given(struct queue_progress *seen, const struct pull *pull, int64_t end,
-                       const struct message_ref *refs, uint32_t count)
+static void note_given(struct queue_progress *seen, const struct pull *pull,
+                       const struct pull_found *found, const struct message_ref *refs,
+                       uint32_t count)
 {
     if (pull->moved ? pull->offset < seen->pulled : pull->offset != seen->pulled) {
         seen->given = 0; // A consumer that begins elsewhere holds none of the earlier messages.
@@ -329,8 +330,10 @@ static void note_given(struct queue_progress *seen, const struct pull *pull, int
         seen->given_first = seen->given == 0 ? refs[0].queue_offset : seen->given_first;
         seen->given_end = refs[count - 1].queue_offset + 1;
         seen->given += count;
+        seen->unmatched_from = seen->given_end;
     }
-    seen->pulled = end;
+    seen->pulled = found->offset_next;
+    seen->unbroken &= found->code != PULL_OFFSET_MOVED;
     seen->filtered = pull->filter != NULL && (pull->filter->sql != NULL || !pull->filter->tags.all);
 }
 
@@ -347,8 +350,8 @@ static void count_delivered(struct broker *broker, const struct pull *pull,
     const struct queue *queue =
         machine_queue_find(broker->machine, name_slice(&pull->topic), pull->queue_id);
     if (queue != NULL) {
-        note_given(traffic_progress(&broker->traffic, name_slice(&pull->group), queue), pull,
-                   found->offset_next, refs, count);
+        note_given(traffic_progress(&broker->traffic, name_slice(&pull->group), queue), pull, found,
+                   refs, count);
     }
     reset_note_pulled(broker, pull->to.channel_id,
                       &(struct offset_commit){name_slice(&pull->group), name_slice(&pull->topic),

@@ -2,11 +2,16 @@
 
 #include "broker/core/broker.h"
 #include "broker/machine/consumers/readers.h"
+#include "broker/machine/consumers/subscriptions.h"
+#include "broker/machine/items/items.h"
 #include "broker/machine/runs/queue_history.h"
+#include "common/base/min_max.h"
+#include "common/remoting/body_heartbeat.h"
 
 /* By then a consumer has heard of a queue that was made while it ran: from the nameserver, after a
  * poll of the route and a rebalance. */
 enum { HEARD_OF_MS = 5 * 60 * 1000 };
+enum { STAMP_LEAD_MS = 2 * STAMP_WEAK };
 
 bool queue_is_young(struct broker *broker, const struct queue *queue)
 {
@@ -36,4 +41,41 @@ bool queue_follows_reader(struct broker *broker, struct slice group, const struc
            (since_ms != UINT64_MAX && queue->offset_first < queue->offset_next &&
             machine_queue_oldest(broker->machine, queue, &oldest_ms) == STATUS_OK &&
             since_ms <= oldest_ms);
+}
+
+enum status queue_first_since(struct broker *broker, struct slice group, const struct queue *queue,
+                              int64_t *offset)
+{
+    // A reader's stamp is a little later than the time of its entry.
+    uint64_t since_ms = machine_reader_since_ms(broker->machine, group, queue->topic);
+    return machine_queue_find_time(broker->machine, queue,
+                                   since_ms - u64_min(since_ms, STAMP_LEAD_MS), false, offset);
+}
+
+enum status queue_first_owed(struct broker *broker, struct slice group, const struct queue *queue,
+                             int64_t *offset)
+{
+    const struct subscription_row *row =
+        subscription_find(broker->machine, group, queue->topic->node.key);
+    *offset = i64_max(subscription_start(row, queue->id), queue->offset_first);
+    if (queue_follows_reader(broker, group, queue)) {
+        *offset = queue->offset_first;
+        return STATUS_OK;
+    }
+    if (row == NULL || group_is_untracked(broker->machine, group)) {
+        return STATUS_NOT_FOUND;
+    }
+    if (subscription_start(row, queue->id) != NO_START) {
+        return STATUS_OK;
+    }
+    // Only a push consumer's heartbeat says truly where it wants to begin.
+    const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
+    bool pushes = members != NULL && members->consume_type == CONSUME_PASSIVELY;
+    uint64_t since_ms = machine_reader_since_ms(broker->machine, group, queue->topic);
+    bool starting = since_ms == UINT64_MAX || broker_now_ms(broker) < since_ms + HEARD_OF_MS;
+    if (pushes && (members->consume_from == CONSUME_FROM_LAST ||
+                   (members->consume_from == CONSUME_FROM_TIMESTAMP && !starting))) {
+        return queue_first_since(broker, group, queue, offset);
+    }
+    return starting ? STATUS_NOT_FOUND : STATUS_OK;
 }

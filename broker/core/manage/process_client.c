@@ -8,6 +8,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/channel/churn.h"
 #include "broker/core/channel/consumer_notices.h"
+#include "broker/core/consume/serving.h"
 #include "broker/core/manage/manage_service.h"
 #include "broker/core/manage/processors.h"
 #include "broker/core/metadata/auto_create.h"
@@ -149,6 +150,10 @@ static bool join_consumer(struct broker *broker, struct channel *channel,
             consumer_notices_subscriptions(broker, group);
         }
         free(offers);
+    }
+    MAP_FOREACH(node, &group->subscriptions)
+    {
+        serving_note(broker, data->group, node->key);
     }
     if (joined && spec->notify_changes) {
         consumer_notices_members(broker, group);

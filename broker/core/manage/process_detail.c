@@ -11,6 +11,7 @@
 #include "broker/core/stats/group_figures.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/readers.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
@@ -29,6 +30,8 @@ struct detail {
     struct slice name; /* The consumer group or topic that the request is about. */
     size_t queues;
     size_t ages;
+    size_t served;
+    size_t omitted; /* Consumer groups beyond QUEUES_MAX. */
     /* The user whose rights limit the consumer groups shown; NULL if it may see them all. */
     const struct principal *reader;
     bool withheld; /* A consumer group was left out because the user may not see it. */
@@ -91,6 +94,22 @@ static void put_queues(void *context, struct slice group, const struct topic *to
         }
         json_end(&detail->json, '}');
     }
+}
+
+/* Writes a subscription as a member of an open object, under `key`. */
+static void put_served(struct detail *detail, struct slice key, struct slice group,
+                       struct slice topic)
+{
+    const struct subscription_row *row = subscription_find(detail->broker->machine, group, topic);
+    if (row != NULL) {
+        json_key_slice(&detail->json, key);
+        json_int(&detail->json, (int64_t)subscription_served_ms(row));
+    }
+}
+
+static void put_topic_served(void *context, struct slice group, const struct topic *topic)
+{
+    put_served(context, topic->node.key, group, topic->node.key);
 }
 
 static void put_subscriptions(struct json_writer *json, const struct consumer_data *consumer)
@@ -176,6 +195,10 @@ enum status process_group_detail(struct broker *broker, struct request *request)
     json_begin(json, '[');
     machine_topics_of_group(broker->machine, detail.name, put_queues, &detail);
     json_end(json, ']');
+    json_key(json, "lastServed");
+    json_begin(json, '{');
+    machine_topics_of_group(broker->machine, detail.name, put_topic_served, &detail);
+    json_end(json, '}');
     json_key(json, "members");
     json_begin(json, '[');
     put_members(&detail);
@@ -192,16 +215,30 @@ enum status process_group_detail(struct broker *broker, struct request *request)
 
 /* --- A topic ------------------------------------------------------------------------------ */
 
+static bool shows_group(struct detail *detail, struct slice group)
+{
+    bool allowed =
+        detail->reader == NULL || access_allows_group(detail->broker, detail->reader,
+                                                      REQUEST_RAFTMQ_TOPIC_DETAIL, ACL_GET, group);
+    detail->withheld |= !allowed;
+    return allowed;
+}
+
+static void put_group_served(void *context, struct slice group, const struct topic *topic)
+{
+    struct detail *detail = context;
+    if (detail->served++ < QUEUES_MAX && shows_group(detail, group)) {
+        put_served(detail, group, group, topic->node.key);
+    }
+}
+
 static void put_consumer(void *context, struct slice group, const struct topic *topic)
 {
     struct detail *detail = context;
     struct broker *broker = detail->broker;
-    if (detail->queues >= QUEUES_MAX || group_has_left(broker, group, detail->name)) {
-        return;
-    }
-    if (detail->reader != NULL &&
-        !access_allows_group(broker, detail->reader, REQUEST_RAFTMQ_TOPIC_DETAIL, ACL_GET, group)) {
-        detail->withheld = true;
+    detail->omitted += detail->queues >= QUEUES_MAX;
+    if (detail->queues >= QUEUES_MAX || group_has_left(broker, group, detail->name) ||
+        !shows_group(detail, group)) {
         return;
     }
     const struct group_account account = group_account_open(broker, group, topic);
@@ -237,6 +274,11 @@ enum status process_topic_detail(struct broker *broker, struct request *request)
     json_begin(&detail.json, '{');
     machine_groups_of_topic(broker->machine, detail.name, put_consumer, &detail);
     json_end(&detail.json, '}');
+    json_key(&detail.json, "lastServed");
+    json_begin(&detail.json, '{');
+    machine_groups_of_topic(broker->machine, detail.name, put_group_served, &detail);
+    json_end(&detail.json, '}');
+    json_member_int(&detail.json, "omitted", (int64_t)detail.omitted);
     json_member_bool(&detail.json, "truncated", detail.queues >= QUEUES_MAX);
     json_member_bool(&detail.json, "withheld", detail.withheld);
     json_end(&detail.json, '}');

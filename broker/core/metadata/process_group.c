@@ -60,6 +60,13 @@ enum status group_config_check(struct broker *broker, struct request *request,
     struct buf changes = {0};
     const char *trouble =
         group_attributes_parse(config->attributes, config->attribute_count, &changes);
+    struct slice text = buf_slice(&changes);
+    if (trouble == NULL && !machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS) &&
+        (group_keeps_offsets_elsewhere(text) ||
+         group_attribute(text, GROUP_LETTER_HANDLER).size > 0)) {
+        trouble =
+            "offsets.elsewhere and dead.letter.handler need feature level 8; upgrade all nodes";
+    }
     buf_close(&changes);
     if (trouble == NULL && config->attribute_count > 0 &&
         machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {

@@ -149,9 +149,11 @@ static uint64_t beyond_size_until(const struct broker *broker, uint64_t first, u
         return first;
     }
     uint64_t size_max = live_log_size_max(&broker->live);
-    // Relocated copies do not count, or moving a large backlog would push recent messages out.
-    uint64_t relocated = machine_relocated_size(broker->machine);
-    uint64_t kept = size_max / SEGMENT_SIZE + (relocated + SEGMENT_SIZE / 2) / SEGMENT_SIZE;
+    // Copies do not count, or moving a large backlog would push recent messages out.
+    uint64_t spared = size_max == 0 ? 0 : history_spared_log_size(broker);
+    uint64_t copies =
+        machine_relocated_size(broker->machine) + (spared < size_max ? spared : size_max);
+    uint64_t kept = size_max / SEGMENT_SIZE + (copies + SEGMENT_SIZE / 2) / SEGMENT_SIZE;
     return size_max == 0 || end - first <= kept ? first : end - kept;
 }
 

@@ -40,8 +40,8 @@ void observe_report(struct broker *broker, struct buf *out)
 void observe_report_within(struct broker *broker, const struct survey_scope *scope, struct buf *out)
 {
     static void (*const parts[])(struct survey *) = {
-        survey_mistyped_topics, survey_consumers,        survey_progress,  survey_dead_letters,
-        survey_transactions,    survey_read_only_topics, survey_unfinished};
+        survey_mistyped_topics, survey_consumers,        survey_progress,   survey_dead_letters,
+        survey_transactions,    survey_read_only_topics, survey_unfinished, survey_subscriptions};
     struct survey survey = {.scope = scope,
                             .broker = broker,
                             .now_ms = clock_monotonic_ms(broker->ports->clock),

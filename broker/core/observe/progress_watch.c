@@ -4,6 +4,7 @@
 #include "broker/core/stats/delivered.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/backlog.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "common/base/min_max.h"
 #include "common/remoting/names.h"
 
@@ -231,6 +232,10 @@ static void visit(void *context, struct slice group, struct slice topic, uint64_
         return;
     }
     lag_history_add(&broker->progress_watch->lags, group, messages);
+    const struct subscription_row *row = subscription_find(broker->machine, group, topic);
+    if ((row != NULL && row->muted) || group_is_untracked(broker->machine, group)) {
+        return;
+    }
     look->locks = members != NULL && members->member_count > 1 && !topic_is_retry(topic) &&
                   machine_group_holds_lock(broker->machine, group, broker_now_ms(broker));
     const uint64_t key[2] = {map_hash(group), look->topic->id};
@@ -252,6 +257,7 @@ static void visit(void *context, struct slice group, struct slice topic, uint64_
     }
     pair->pass = broker->progress_watch->pass;
     pair->messages = messages;
+    pair->served_ms = subscription_served_ms(row);
     pair->changed_ms = pair->attended == (members != NULL) ? pair->changed_ms : look->now_ms;
     pair->attended = members != NULL;
     pair->attendance = attendance;

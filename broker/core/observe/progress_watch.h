@@ -38,6 +38,7 @@ struct pair_watch {
     struct name topic;
     uint64_t pass;
     uint64_t messages;     /* The number of messages not yet consumed. */
+    uint64_t served_ms;    /* As subscription_served_ms(), by the log's clock. */
     uint64_t changed_ms;   /* When the consumer group's first member came, or its last one left. */
     uint64_t moved_ms;     /* When a front last changed. */
     uint64_t caught_up_ms; /* When the group last finished a message of an old backlog. */

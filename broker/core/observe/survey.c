@@ -20,3 +20,10 @@ void survey_put_members(struct survey *survey, const struct client_group *group)
     }
     observation_put_hosts(&survey->report, "clients", hosts, count);
 }
+
+void survey_put_served(struct survey *survey, uint64_t served_ms)
+{
+    if (served_ms != 0 && served_ms != UINT64_MAX) {
+        json_member_int(&survey->report.json, "lastServedTime", (int64_t)served_ms);
+    }
+}

@@ -45,6 +45,10 @@ static inline bool survey_shows(const struct survey *survey, const char *key, st
 /* Adds the addresses of a group's first members to the open observation. Accepts NULL. */
 void survey_put_members(struct survey *survey, const struct client_group *group);
 
+/* Adds a time as subscription_served_ms() gives it, if it is known. The most recently served come
+ * first among findings. */
+void survey_put_served(struct survey *survey, uint64_t served_ms);
+
 /* Each of these functions writes one part of the report. Only survey_mishaps() is meaningful on a
  * follower. */
 void survey_mishaps(struct survey *survey);
@@ -53,6 +57,7 @@ void survey_read_only_topics(struct survey *survey);
 void survey_consumers(struct survey *survey);
 void survey_dead_letters(struct survey *survey);
 void survey_unfinished(struct survey *survey);
+void survey_subscriptions(struct survey *survey);
 /* Reports on transactions. It may need rows that are not in memory, so it must run within
  * store_attempt(). */
 void survey_transactions(struct survey *survey);

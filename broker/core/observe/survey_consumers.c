@@ -337,23 +337,3 @@ void survey_consumers(struct survey *survey)
         free(members.all);
     }
 }
-
-void survey_dead_letters(struct survey *survey)
-{
-    const struct machine *machine = survey->broker->machine;
-    MAP_FOREACH(node, machine_topics(machine))
-    {
-        const struct topic *topic = CONTAINER_OF(node, struct topic, node);
-        bool dead = topic_is_dead_letter(node->key);
-        if (!survey_spend(survey, dead ? topic->queue_count : 1)) {
-            return;
-        }
-        int64_t count = dead ? (int64_t)unresolved_letters(machine, topic) : 0;
-        if (count > 0 && survey_shows(survey, "group", topic_group(node->key)) &&
-            observation_begin(&survey->report, OBSERVED_DEAD_LETTERS, "group",
-                              topic_group(node->key))) {
-            json_member_int(&survey->report.json, "count", count);
-            observation_end(&survey->report);
-        }
-    }
-}

@@ -4,10 +4,13 @@
 #include "broker/core/observe/progress_watch.h"
 #include "broker/core/stats/first_match.h"
 #include "broker/core/stats/queue_owners.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "common/base/min_max.h"
+#include "common/base/scoped.h"
 #include "common/remoting/names.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 enum { QUEUES_SHOWN_MAX = 8 };
 
@@ -38,6 +41,7 @@ static bool begin(const struct view *view, enum observation_kind kind)
         return false;
     }
     observation_put_list(report, "topics", name_slice(&view->pair->topic));
+    survey_put_served(view->survey, view->pair->served_ms);
     return true;
 }
 
@@ -186,6 +190,9 @@ static void survey_still(const struct view *view, enum standstill standstill)
         json_member_text(json, "afterSkip", slice_text(""));
     }
     json_member_int(json, "stillMs", (int64_t)still_ms);
+    if (view->account.way == WAY_PULL && standstill == STANDSTILL_HELD) {
+        json_member_text(json, "pulls", slice_text(""));
+    }
     json_member_bool(json, "pops", view->account.way == WAY_POP);
     json_member_int(json, "messages", (int64_t)messages);
     if (owner_count > 0) {
@@ -240,13 +247,15 @@ static void survey_abandoned(const struct view *view)
     static const uint64_t patience[] = {[ATTENDS_UNKNOWN] = HOURLY_DELAYS,
                                         [ATTENDS_AS_JOB] = DAILY_DELAYS,
                                         [ATTENDS_AS_SERVICE] = RESTART_DELAYS};
+    const struct subscription_row *row =
+        subscription_find(view->survey->broker->machine, view->group, name_slice(&pair->topic));
     int64_t missed = 0;
     bool waits = false;
     for (int32_t id = 0; id < pair->queue_count; id++) {
         const struct queue_watch *watch = &pair->queues[id];
         int64_t first = view->topic->queues[id].offset_first;
         if (watch->offset >= 0 && has_lasted(view, watch->still_ms)) {
-            missed += watch->offset < first ? first - watch->offset : 0;
+            missed += i64_max(0, first - i64_max(watch->offset, subscription_start(row, id)));
             waits = true;
         }
     }
@@ -342,15 +351,31 @@ static void survey_pair(struct view *view)
     survey_filter(view);
 }
 
+static int latest_first(const void *left, const void *right)
+{
+    const struct pair_watch *a = *(const struct pair_watch *const *)left;
+    const struct pair_watch *b = *(const struct pair_watch *const *)right;
+    return a->served_ms != b->served_ms ? (a->served_ms < b->served_ms ? 1 : -1)
+                                        : slice_compare(a->node.key, b->node.key);
+}
+
 void survey_progress(struct survey *survey)
 {
     const struct broker *broker = survey->broker;
+    SCOPED(buf_close) struct buf shown = {0};
     MAP_FOREACH(node, &broker->progress_watch->pairs)
     {
         const struct pair_watch *pair = CONTAINER_OF(node, struct pair_watch, node);
-        if (!survey_shows(survey, "group", name_slice(&pair->group))) {
-            continue;
+        if (survey_shows(survey, "group", name_slice(&pair->group))) {
+            buf_put(&shown, (const void *)&pair, sizeof(void *));
         }
+    }
+    size_t count = shown.size / sizeof(void *);
+    if (count > survey->report.per_kind_max) { // Forgotten groups must not crowd out the others.
+        qsort(shown.data, count, sizeof(void *), latest_first);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct pair_watch *pair = ((const struct pair_watch **)(void *)shown.data)[i];
         struct view view = {
             .survey = survey,
             .pair = pair,

@@ -5,6 +5,8 @@
 #include "broker/core/observe/survey.h"
 #include "broker/core/stats/deadline_json.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/scoped.h"
+#include "common/remoting/body_heartbeat.h"
 
 /* Opens an observation with the owner's names, if the reader may see them. */
 static bool begin(struct survey *survey, enum observation_kind kind, const struct work_owner *owner)
@@ -18,6 +20,13 @@ static bool begin(struct survey *survey, enum observation_kind kind, const struc
         return false;
     }
     json_member_text(&survey->report.json, "topic", owner->topic);
+    const struct client_group *members =
+        channels_group(&survey->broker->channels, MEMBER_CONSUMER, owner->group);
+    if (owner->kind == WORK_MESSAGES && members != NULL &&
+        members->consume_type == CONSUME_ACTIVELY) {
+        json_member_bool(&survey->report.json, "pulls", true);
+    }
+    survey_put_served(survey, work_served_ms(survey->broker, owner));
     return true;
 }
 
@@ -41,14 +50,13 @@ static void survey_backlog(struct survey *survey, const struct backlog *backlog)
     observation_end(&survey->report);
 }
 
-static void survey_losses(struct survey *survey, enum work_kind kind)
+static void survey_losses(struct survey *survey, const struct buf *awaited, enum work_kind kind)
 {
     const struct broker *broker = survey->broker;
-    MAP_FOREACH(node, machine_losses(broker->machine))
-    {
-        const struct loss *loss = CONTAINER_OF(node, struct loss, node);
-        if (loss->owner.kind == kind && work_is_awaited(broker, &loss->owner) &&
-            begin(survey, OBSERVED_UNFINISHED_LOST, &loss->owner)) {
+    const struct loss *const *losses = (const struct loss *const *)(const void *)awaited->data;
+    for (size_t i = 0; i < awaited->size / sizeof(void *); i++) {
+        const struct loss *loss = losses[i];
+        if (loss->owner.kind == kind && begin(survey, OBSERVED_UNFINISHED_LOST, &loss->owner)) {
             loss_put(broker, loss, &survey->report.json);
             json_member_bool(&survey->report.json, "sparing", backlogs_spare_ms(broker, NULL) != 0);
             observation_end(&survey->report);
@@ -63,9 +71,11 @@ void survey_unfinished(struct survey *survey)
     static_assert(sizeof order / sizeof order[0] == WORK_KINDS, "every kind is reported");
     const struct backlog *const *backlogs;
     size_t count = backlogs_at_risk(survey->broker, &backlogs);
+    SCOPED(buf_close) struct buf awaited = {0};
+    losses_awaited(survey->broker, &awaited);
     count = survey_spend(survey, count) ? count : SURVEY_STEPS_MAX;
     for (size_t k = 0; k < WORK_KINDS; k++) {
-        survey_losses(survey, order[k]);
+        survey_losses(survey, &awaited, order[k]);
         for (size_t i = 0; i < count; i++) {
             if (backlogs[i]->owner.kind == order[k]) {
                 survey_backlog(survey, backlogs[i]);

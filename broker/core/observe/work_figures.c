@@ -2,9 +2,11 @@
 
 #include "broker/core/backlogs/backlogs.h"
 #include "broker/core/broker.h"
+#include "broker/core/stats/meters.h"
 #include "broker/machine/consumers/losses.h"
 #include "broker/machine/transactions/transaction_states.h"
 #include "common/base/min_max.h"
+#include "common/base/scoped.h"
 
 enum { SKIPPED_MAX = 16384 };
 
@@ -56,4 +58,41 @@ struct work_figures work_figures_read(const struct broker *broker)
     figures.spared_bytes = backlogs_spared_size(broker, NULL);
     figures.spared_limit_bytes = backlogs_budget(broker);
     return figures;
+}
+
+/* The last rows are kept for the rest of each kind of work. */
+static uint64_t *work_values(struct series *table, const struct work_owner *owner)
+{
+    bool named = owner->group.size > 0 && table->rows.count + WORK_KINDS < table->max;
+    return series_values(table, named ? owner->group : slice_text(SERIES_OTHER),
+                         slice_text(work_kind_name(owner->kind)));
+}
+
+static void add_risk(struct series *table, const struct broker *broker,
+                     const struct backlog *backlog)
+{
+    uint64_t *earliest_ms = &work_values(table, &backlog->owner)[METERED_DEADLINE_MS];
+    uint64_t deadline_ms = backlog_deadline_ms(broker, backlog);
+    *earliest_ms = *earliest_ms == 0 ? deadline_ms : u64_min(*earliest_ms, deadline_ms);
+}
+
+/* Merges the two lists, so that the most recently served groups get the names. */
+void work_series_fill(const struct broker *broker, struct series *table)
+{
+    const struct backlog *const *risks;
+    size_t risk_count = backlogs_at_risk(broker, &risks);
+    SCOPED(buf_close) struct buf awaited = {0};
+    losses_awaited(broker, &awaited);
+    const struct loss *const *losses = (const struct loss *const *)(const void *)awaited.data;
+    size_t next = 0;
+    for (size_t i = 0; i < awaited.size / sizeof(void *); i++) {
+        uint64_t served_ms = work_served_ms(broker, &losses[i]->owner);
+        while (next < risk_count && risks[next]->served_ms >= served_ms) {
+            add_risk(table, broker, risks[next++]);
+        }
+        work_values(table, &losses[i]->owner)[METERED_LOST] += losses[i]->count;
+    }
+    while (next < risk_count) {
+        add_risk(table, broker, risks[next++]);
+    }
 }

@@ -5,6 +5,7 @@
 #include "broker/machine/consumers/unfinished.h"
 
 struct broker;
+struct series;
 
 /* Counts are messages or transactions. A follower has only `lost_total`. */
 struct work_figures {
@@ -21,5 +22,9 @@ struct work_figures {
 
 /* Visits all backlogs at risk, losses and producer groups, so call it about once a second. */
 struct work_figures work_figures_read(const struct broker *broker);
+
+/* The same for each group, as the rows of METER_UNFINISHED. Call it on the leader, with an empty
+ * table. */
+void work_series_fill(const struct broker *broker, struct series *table);
 
 #endif

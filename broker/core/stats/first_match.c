@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/machine/runs/queue_history.h"
+#include "common/base/min_max.h"
 
 enum { SCAN_STEP = 256, SCAN_MAX = 4096 };
 
@@ -17,6 +18,26 @@ static bool agree(const struct client_group *members)
     return true;
 }
 
+int64_t tags_first_match(struct machine *machine, const struct tag_filter *tags,
+                         const struct queue *queue, int64_t from, int64_t end)
+{
+    struct index_entry entries[SCAN_STEP];
+    uint32_t count = 0;
+    int64_t at = from;
+    end = i64_min(end, from + SCAN_MAX);
+    while (at < end &&
+           machine_queue_read(machine, queue, at, (uint32_t)i64_min(SCAN_STEP, end - at), entries,
+                              &count) == STATUS_OK &&
+           count > 0 && !index_entry_is_gap(&entries[0])) {
+        for (uint32_t i = 0; i < count; i++, at++) {
+            if (tag_filter_matches(tags, entries[i].tags_hash)) {
+                return at;
+            }
+        }
+    }
+    return at;
+}
+
 int64_t first_match(struct broker *broker, struct slice group, const struct queue *queue,
                     int64_t from)
 {
@@ -28,19 +49,8 @@ int64_t first_match(struct broker *broker, struct slice group, const struct queu
         !agree(members)) {
         return from;
     }
-    struct index_entry entries[SCAN_STEP];
-    uint32_t count = 0;
-    for (int64_t at = from; at < queue->offset_next && at - from < SCAN_MAX; at += count) {
-        if (machine_queue_read(broker->machine, queue, at, SCAN_STEP, entries, &count) !=
-                STATUS_OK ||
-            count == 0 || index_entry_is_gap(&entries[0])) {
-            break;
-        }
-        for (uint32_t i = 0; i < count; i++) {
-            if (tag_filter_matches(&subscription->filter->tags, entries[i].tags_hash)) {
-                return at + i;
-            }
-        }
-    }
-    return from;
+    int64_t end = i64_min(queue->offset_next, from + SCAN_MAX);
+    int64_t match =
+        tags_first_match(broker->machine, &subscription->filter->tags, queue, from, end);
+    return match < end && machine_index_status(broker->machine) == STATUS_OK ? match : from;
 }

@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/pop_sample.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
@@ -56,7 +57,8 @@ static enum group_way way_of(const struct broker *broker, const struct client_gr
     if (members == NULL) {
         return WAY_ABSENT;
     }
-    if (members->message_model == MODEL_BROADCASTING || have_left(members, topic)) {
+    if (members->message_model == MODEL_BROADCASTING || have_left(members, topic) ||
+        group_is_untracked(broker->machine, name_slice(&members->name))) {
         return WAY_NONE;
     }
     bool pulls = members->consume_type == CONSUME_ACTIVELY;
@@ -144,4 +146,15 @@ struct queue_front queue_front_of(const struct group_account *group, const struc
     int64_t offset = first_wanted(group, queue, work.offset);
     bool waits = (offset < 0 ? queue->offset_first : offset) < queue->offset_next;
     return (struct queue_front){waits ? FRONT_QUEUED : FRONT_NONE, offset, 0};
+}
+
+struct account_sum group_account_sum(const struct group_account *group)
+{
+    struct account_sum sum = {0};
+    for (int32_t id = 0, count = topic_readable_count(group->topic); id < count; id++) {
+        const struct queue_account queue = queue_account_of(group, &group->topic->queues[id]);
+        sum.lag += queue.lag;
+        sum.in_flight += queue.in_flight;
+    }
+    return sum;
 }

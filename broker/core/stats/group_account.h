@@ -13,7 +13,8 @@ enum group_way {
     WAY_PUSH,   /* The client library pulls from every queue, and commits every few seconds. */
     WAY_PULL,   /* The application chooses its queues, and when to commit. */
     WAY_POP,
-    WAY_NONE, /* Its consumers broadcast or have left the topic, so its offsets are stale. */
+    WAY_NONE, /* Its offsets are stale: its consumers broadcast, have left the topic, or keep theirs
+                 elsewhere. */
 };
 
 /* Borrows from the broker, within one turn. */
@@ -54,6 +55,13 @@ struct group_account group_account_open(const struct broker *broker, struct slic
                                         const struct topic *topic);
 struct queue_account queue_account_of(const struct group_account *group, const struct queue *queue);
 struct queue_front queue_front_of(const struct group_account *group, const struct queue *queue);
+
+/* The sums of queue_account over the topic's readable queues. */
+struct account_sum {
+    uint64_t lag;
+    uint64_t in_flight;
+};
+struct account_sum group_account_sum(const struct group_account *group);
 
 /* Whether the group runs, and all its consumers have subscribed to other topics only. */
 bool group_has_left(const struct broker *broker, struct slice group, struct slice topic);

@@ -6,8 +6,10 @@
 #include "broker/machine/consumers/pop_sample.h"
 #include "broker/machine/consumers/queue_work.h"
 #include "broker/machine/consumers/readers.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/delays/delays.h"
 #include "broker/machine/runs/queue_history.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/min_max.h"
 #include "common/remoting/body_topic.h"
 #include "common/remoting/diagnosis/consumer_figures.h"
@@ -45,7 +47,7 @@ static struct figure age_at(struct figures *sum, const struct queue *queue, int6
     int64_t age_ms = 0;
     bool known = offset == queue->offset_next ||
                  (sum->ages++ < AGES_MAX && queued_age_ms(sum->broker, queue, offset, &age_ms));
-    return (struct figure){!known, (double)age_ms};
+    return figure_if(known, (double)age_ms);
 }
 
 static void add_queue(struct figures *sum, const struct group_account *group,
@@ -56,8 +58,6 @@ static void add_queue(struct figures *sum, const struct group_account *group,
     bool of_retries = topic_is_retry(name_slice(&queue->topic->name));
     sum->queues++;
     totals->queues.value += !of_retries;
-    totals->waiting.value += (double)(account.lag - account.in_flight);
-    totals->in_flight.value += (double)account.in_flight;
     const struct figure age = age_at(sum, queue, account.oldest);
     figure_add(&totals->lag_ms, FIGURE_HIGHEST, age);
     figure_add(&totals->wait_ms, FIGURE_HIGHEST,
@@ -84,9 +84,9 @@ static void add_rates(struct figures *sum, struct slice topic)
     const struct outcomes minute = outcomes_of(sum->broker, sum->group, topic);
     sum->totals.consume_rate.value += minute.delivered.per_second;
     figure_add(&sum->totals.finish_rate, FIGURE_RATE,
-               (struct figure){!minute.known, minute.finished.per_second});
+               figure_if(minute.known, minute.finished.per_second));
     figure_add(&sum->totals.fail_rate, FIGURE_RATE,
-               (struct figure){!minute.known, minute.failed.per_second});
+               figure_if(minute.known, minute.failed.per_second));
 }
 
 /* Call it once for each topic, since it also adds the rates. */
@@ -107,9 +107,15 @@ static void add_topic(void *context, struct slice group, const struct topic *top
     struct figures *sum = context;
     struct slice name = name_slice(&topic->name);
     const struct group_account account = group_account_open(sum->broker, group, topic);
+    figure_add(&sum->totals.served_ms, FIGURE_HIGHEST,
+               figure_if(true, (double)subscription_served_ms(
+                                   subscription_find(sum->broker->machine, group, name))));
     if (account.way == WAY_NONE) {
         return;
     }
+    const struct account_sum total = group_account_sum(&account);
+    sum->totals.waiting.value += (double)(total.lag - total.in_flight);
+    sum->totals.in_flight.value += (double)total.in_flight;
     if (account.members == NULL || client_group_subscription(account.members, name) == NULL) {
         name_topic(sum, name);
     }
@@ -146,12 +152,29 @@ static void add_failures(struct figures *sum)
                                    ? machine_topic_find(machine, name_slice(&name))
                                    : NULL;
     sum->totals.retries.value += retry == NULL ? 0 : (double)topic_delayed_count(retry);
-    sum->totals.dead_letters.value = dead == NULL ? 0 : (double)unresolved_letters(machine, dead);
+    sum->totals.dead_letters =
+        figure_if(true, dead == NULL ? 0 : (double)unresolved_letters(machine, dead));
 }
 
 size_t group_figures_put(struct broker *broker, struct slice group, struct json_writer *json)
 {
+    const struct figure zero = figure_if(true, 0);
     struct figures sum = {.broker = broker, .group = group, .json = json};
+    // These begin as the figures of a group without topics. Any other stays unknown.
+    sum.totals = (struct consumer_figures){
+        .lag_ms = zero,
+        .queues = zero,
+        .unreadable_queues = zero,
+        .consume_rate = zero,
+        .retries = zero,
+        .waiting = zero,
+        .in_flight = zero,
+        .wait_ms = zero,
+        .finish_rate = zero,
+        .fail_rate = zero,
+        .served_ms = figure_if(machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS),
+                               (double)group_last_used_ms(broker->machine, group)),
+    };
     const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
     size_t member_count = 0;
     json_key(json, "topics");
@@ -165,11 +188,12 @@ size_t group_figures_put(struct broker *broker, struct slice group, struct json_
     }
     machine_topics_of_group(broker->machine, group, add_topic, &sum);
     json_end(json, ']');
-    sum.totals.members.value = (double)member_count;
+    sum.totals.members = figure_if(true, (double)member_count);
     // Consumers that keep their offsets themselves do not say what they have finished.
-    sum.totals.finish_rate.unknown |= sum.totals.queues.value == 0 &&
-                                      sum.totals.finish_rate.value == 0 &&
-                                      sum.totals.consume_rate.value > 0;
+    if (sum.totals.queues.value == 0 && sum.totals.finish_rate.value == 0 &&
+        sum.totals.consume_rate.value > 0) {
+        sum.totals.finish_rate.state = FIGURE_UNKNOWN;
+    }
     add_failures(&sum);
     consumer_figures_put(&sum.totals, json);
     return member_count + sum.queues + sum.deliveries + AGE_COST * (sum.ages + sum.topics);

@@ -95,13 +95,10 @@ static void add_lag(void *context, struct slice group, struct slice name, uint64
     }
     const struct topic *topic = machine_topic_find(scan->broker->machine, name);
     const struct group_account account = group_account_open(scan->broker, group, topic);
-    int32_t count = topic_readable_count(topic);
-    for (int32_t id = 0; id < count; id++) {
-        const struct queue_account queue = queue_account_of(&account, &topic->queues[id]);
-        values[METERED_LAG] += queue.lag;
-        values[METERED_WAITING] += queue.lag - queue.in_flight;
-        values[METERED_IN_FLIGHT] += queue.in_flight;
-    }
+    const struct account_sum sum = group_account_sum(&account);
+    values[METERED_LAG] += sum.lag;
+    values[METERED_WAITING] += sum.lag - sum.in_flight;
+    values[METERED_IN_FLIGHT] += sum.in_flight;
 }
 
 static void add_usage(struct meters *meters, const struct topic *topic)

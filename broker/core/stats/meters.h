@@ -21,6 +21,8 @@ enum meter {
     METER_DEAD_LETTERS, /* Unresolved dead-letter messages, by consumer group. */
     METER_CONSUMERS,    /* Connected consumers, by consumer group. */
     METER_TOPIC_BYTES,  /* Bytes in use, by topic and enum metered_place. */
+    /* Work at risk and lost, by its group. A row's topic holds the kind of work. */
+    METER_UNFINISHED,
     METER_COUNT,
 };
 
@@ -32,6 +34,8 @@ enum metered_outcome { METERED_FINISHED = METERED_PAIR, METERED_FAILED };
 enum { METERED_LAG, METERED_WAITING, METERED_IN_FLIGHT };
 /* The indexes of the values in a METER_QUOTA row. */
 enum { METERED_DELAYED, METERED_DELAY_MS, METERED_REJECTED };
+/* And those in a METER_UNFINISHED row. */
+enum { METERED_DEADLINE_MS, METERED_LOST };
 
 struct meters {
     struct series tables[METER_COUNT];

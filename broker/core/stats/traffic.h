@@ -45,6 +45,12 @@ struct queue_progress {
     int64_t given_first;
     int64_t given_end;
     bool filtered; /* The last pull had a filter. */
+    /* If `unbroken`, each pull has begun where the one before ended, from `began` on, and none has
+     * got a message from `unmatched_from` on. serving.c reads these. */
+    bool unbroken;
+    int64_t began;
+    int64_t unmatched_from;
+    uint64_t start_proposed_ms;
     /* Queue 0 keeps these two for the whole topic. */
     enum attendance attendance;
     uint64_t sent_back; /* Messages that were sent back, and are not yet committed. */

@@ -54,6 +54,8 @@ struct spare_limit {
 
 /* As history_survey(), and after it, for the unfinished messages that retention spares. */
 struct spare_limit history_survey_spared(struct broker *broker, const struct spare_demand *demand);
+/* Estimates the bytes that copies of spared messages take in the log. Scans all packs. */
+uint64_t history_spared_log_size(const struct broker *broker);
 /* Whether this leader's uploads have done nothing but fail for a while: those of its current pack,
  * or those of the backup if no pack can be tried. The last failure must be recent.
  * Call it only with an archive, and after history_survey(). */

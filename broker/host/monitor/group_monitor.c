@@ -213,6 +213,9 @@ void group_monitor_tick(struct group_host *host, uint64_t now)
     }
     publish_sample(host, now);
     if (now >= monitor->scan_due_ms && meters_scan(&monitor->meters, &host->broker)) {
+        if (broker_leads(&host->broker)) {
+            work_series_fill(&host->broker, &monitor->meters.tables[METER_UNFINISHED]);
+        }
         struct group_series *series = mem_zalloc(sizeof *series);
         for (size_t i = 0; i < METER_COUNT; i++) {
             series_pack(&monitor->meters.tables[i], &series->tables[i]);

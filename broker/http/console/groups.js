@@ -68,6 +68,7 @@ export async function groups(route) {
       [sortLink(route, t`Oldest unread`, "lagMs"), (row) => age(row.lag && row.lagMs), "number"],
       [sortLink(route, t`Retrying`, "retriesWaiting"), (row) => backlog(row.retriesWaiting), "number"],
       [sortLink(route, t`Dead letters`, "deadLetters"), (row) => deadLetters(row.group, row.deadLetters), "number"],
+      [t`Last served`, (row) => time(row.lastServedTime ?? 0)],
     ], filter || state ? empty(t`No matching groups`, t`Try a shorter part of the name.`)
       : empty(t`No consumer groups`, t`A group appears here when its first consumer connects.`)),
     pager(route, total)),
@@ -150,6 +151,7 @@ function queuesCard(route, { queues, members }) {
     [t`Oldest unread`, ({ lagMs }) => age(lagMs), "number"],
     [t`Lag`, ({ lag }) => backlog(lag), "number"],
     [t`Kept until`, keptUntil],
+    [t`Last served`, (queue) => time(queue.lastServedTime ?? 0)],
   ], empty(t`No offsets`, t`This group has not committed an offset.`)), pager(route, queues.length));
 }
 

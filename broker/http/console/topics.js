@@ -170,6 +170,7 @@ async function consumersCard(route, queues) {
     [t`Consumer group`, ([group]) => link("groups", group)],
     [t`Rate out`, ([group]) => perSecond(measured && (rates.get(group) ?? 0)), "number"],
     [t`Lag`, ([, lag]) => count(lag), "number"],
+    [t`Last served`, ([group]) => time(Math.max(0, ...queues.map(({ lastServed }) => lastServed?.[group] ?? 0)))],
   ], empty(t`No consumers`, t`No consumer group has an offset in this topic.`)), pager(route, consumers.length));
 }
 

@@ -87,6 +87,7 @@ interface DeadLetter extends Message { letter: string; originTopic?: string; del
 interface Queue {
   broker: string; queue: number; min: number; max: number; messages: number; updatedTime: number;
   perm?: number; writeQueues?: number; attributes?: string; consumers?: Record<string, number>;
+  lastServed?: Record<string, number>;
 }
 
 interface GroupSettings {
@@ -97,7 +98,7 @@ interface GroupSettings {
 interface GroupHealth {
   state: string; findings: Finding[]; topics?: string[]; memberCount?: number; consumeRate?: number;
   finishRate?: number; failRate?: number; inFlight?: number;
-  lagMs?: number; retriesWaiting?: number; deadLetters?: number;
+  lagMs?: number; retriesWaiting?: number; deadLetters?: number; lastServedTime?: number;
 }
 
 interface ConsumerGroup extends GroupHealth {
@@ -109,6 +110,7 @@ interface ConsumerGroup extends GroupHealth {
   queues: {
     topic: string; broker: string; queue: number;
     end: number; consumed: number; lag: number; consumedTime: number; lagMs?: number; owner?: string; deadlineTime?: number;
+    lastServedTime?: number;
   }[];
 }
 

@@ -21,7 +21,7 @@ export const APPLICATION_FINDINGS = {
     "消费者近期加入消费者组 {group} 达 {count} 次[，其中连续 {crashes} 次未正常关闭便很快断开][；客户端：{clients}]",
     "检查应用是否反复崩溃重启，或是否为每个任务新建消费者。"],
   "consumers-offline": [
-    "{topics} 至少有 {messages} 条消息等待消费者组 {group} 消费，但该组[至少已有 {stillMs} ]没有消费者连接到 {brokers}",
+    "{topics} 至少有 {messages} 条消息等待消费者组 {group} 消费，但该组[至少已有 {stillMs} ]没有消费者连接到 {brokers}[；最近一次消费：{lastServedTime}]",
     "[对于两次运行之间的批处理任务，这是正常的。{tentative}]若其消费者应当在运行，请将其启动，或检查其凭据和网络。仅当该组已不再使用时，才运行 `raftmq group delete {group}`。"],
   "consumers-idle": [
     "消费者组 {group} 有 {consumers} 个消费者，而主题 {topic} 只有 {queueCount} 个队列，部分消费者收不到该主题的消息[；客户端：{clients}]",
@@ -31,7 +31,7 @@ export const APPLICATION_FINDINGS = {
     "[对于在批次之间暂停，或在等待已离开成员的队列锁的消费者，这是正常的。{tentative}]检查主题是否可读、所有消费者是否使用相同的分配策略和 NameServer，以及是否有消费者卡死。"],
   "queue-stuck": [
     "消费者组 {group} 的进度已在 {queues} 停留 {stillMs}；{messages} 条消息在等待[；客户端：{clients}]",
-    "[若一条消息本就需要这么久，或应用很少提交位点，这是正常的。{tentative}]检查应用是否提交位点或确认消息，并通过线程转储和消费者日志，查找卡住或持续失败的监听器。[跳过或重置没有奏效：请重启该消费者，其监听器可能仍卡在更早的消息上。{afterSkip}]@ 之后的数字是第一条未提交的消息。若日志表明该消息无法处理，可用 `raftmq offset skip -g {group} TOPIC/BROKER/QUEUE@OFFSET` 放弃它。"],
+    "[若一条消息本就需要这么久，或应用很少提交位点，这是正常的。{tentative}]检查应用是否提交位点或确认消息，并通过线程转储和消费者日志，查找卡住或持续失败的监听器。[跳过或重置没有奏效：请重启该消费者，其监听器可能仍卡在更早的消息上。{afterSkip}]@ 之后的数字是第一条未提交的消息。若日志表明该消息无法处理，可用 `raftmq offset skip -g {group} TOPIC/BROKER/QUEUE@OFFSET` 放弃它。[若应用像 Flink 那样在别处保存位点，请执行 `raftmq group create {group} -A +offsets.elsewhere=true`。{pulls}]"],
   "queue-hot": [
     "消费者组 {group} 至少积压 {messages} 条消息，且该主题在此 Broker 组的大部分消息都在 {queue}[；客户端：{clients}]",
     "选择取值更分散的分片键。增加消费者对单个队列没有帮助。"],
@@ -42,11 +42,20 @@ export const APPLICATION_FINDINGS = {
     "{topics} 有 {messages} 条消息在消费者组 {group} 提交位点之前已被删除[；客户端：{clients}]",
     "启动其消费者；若该组已不再使用则将其删除。消息保留时间应长于消费者可能离线的时间。"],
   "unfinished-at-risk": [
-    "[消费者组 {group} 的][未消费消息{ofMessages}][未处理死信{ofDeadLetters}][生产者组 {producerGroup} 的过期事务][（主题 {topic}）][将从 {deadlineTime} 起{scheduled}][按当前速率将从约 {deadlineTime} 起{estimated}][将从下一次清理起{deadlinePassed}]被保留策略删除；未完成：{count}",
-    "[启动其消费者，或让其追上进度。仅当该组已不再使用时，才执行 `raftmq group delete {group}`。{ofMessages}][用 `raftmq dlq replay {group} --all` 重放，或用 `raftmq dlq purge {group} --yes` 丢弃。{ofDeadLetters}][用 `raftmq txn list --state expired -g {producerGroup}` 列出，再用 `raftmq txn commit BROKER:POSITION` 或 `raftmq txn rollback BROKER:POSITION` 逐个处理。][要延长保留未完成的消息，请执行 `raftmq config set unfinishedReservedTimeMs=30d`。{sparingOff}][要保留更久，请执行 `raftmq config set unfinishedReservedTimeMs=TIME`。{byTime}][这需要特性级别 7，请先升级所有节点。{lacksLevel}][延长保留的空间不足，请扩容磁盘，或执行 `raftmq config set unfinishedDiskRatio=PERCENT`。{bySpace}][生效的是主题自身的保留时间，可用 `raftmq topic create {topic} --retention TIME` 修改。{byTopic}]"],
+    "[消费者组 {group} 的][未消费消息{ofMessages}][未处理死信{ofDeadLetters}][生产者组 {producerGroup} 的过期事务][（主题 {topic}）][将从 {deadlineTime} 起{scheduled}][按当前速率将从约 {deadlineTime} 起{estimated}][将从下一次清理起{deadlinePassed}]被保留策略删除；未完成：{count}[；最近一次消费：{lastServedTime}]",
+    "[启动其消费者，或让其追上进度。仅当该组不再需要此主题时，才执行 `raftmq group unsubscribe {group} {topic}`；若它不再需要任何主题，则执行 `raftmq group delete {group}`。{ofMessages}][若应用像 Flink 那样在别处保存位点，请执行 `raftmq group create {group} -A +offsets.elsewhere=true`。{pulls}][用 `raftmq dlq replay {group} --all` 重放，或用 `raftmq dlq purge {group} --yes` 丢弃。{ofDeadLetters}][用 `raftmq txn list --state expired -g {producerGroup}` 列出，再用 `raftmq txn commit BROKER:POSITION` 或 `raftmq txn rollback BROKER:POSITION` 逐个处理。][要延长保留未完成的消息，请执行 `raftmq config set unfinishedReservedTimeMs=30d`。{sparingOff}][要保留更久，请执行 `raftmq config set unfinishedReservedTimeMs=TIME`。{byTime}][这需要特性级别 7，请先升级所有节点。{lacksLevel}][延长保留的空间不足，请扩容磁盘，或执行 `raftmq config set unfinishedDiskRatio=PERCENT`。{bySpace}][生效的是主题自身的保留时间，可用 `raftmq topic create {topic} --retention TIME` 修改。{byTopic}]"],
   "unfinished-lost": [
     "[消费者组 {group} 的][未消费消息{ofMessages}][未处理死信{ofDeadLetters}][生产者组 {producerGroup} 的过期事务][其他未能逐一记录的组的未完成消息{ofOthers}][（主题 {topic}）]已被保留策略删除，其存储时间在 {firstStoredTime} 至 {lastStoredTime} 之间；丢失：{count}；规则：{rules}",
-    "[请在 {restoreByTime} 之前用 `raftmq restore topic {topic} --to {restorePoint} --as NEW -c FILE` 将其从归档复制到新主题，FILE 为 broker.conf。副本也包含该主题当时的其他消息。][没有一个时间点包含全部消息，请在归档覆盖的范围内，用 {lastDeletedTime} 之前的其他时间重复执行。{restoresPart}][若仍需要这些消息，请让生产者重新发送。{needsResend}][这些事务已被回滚，请在 {producerGroup} 的数据库中找出已提交的事务并重新发送。][若该组的消费者仍未上线，请将其启动；若已无人需要该组，请将其删除。{ofMessages}][要延长保留未完成的消息，请执行 `raftmq config set unfinishedReservedTimeMs=30d`。{sparingOff}]此项会一直显示，直到执行 [`raftmq loss dismiss -g {group} -T {topic}`][`raftmq loss dismiss -g {producerGroup} -T {topic}`][`raftmq loss dismiss -g {producerGroup}` 清除该组的全部记录{topicDeleted}][`raftmq loss dismiss --all`；请先查看 `raftmq loss list`{ofOthers}]。"],
+    "[请在 {restoreByTime} 之前用 `raftmq restore topic {topic} --to {restorePoint} --as NEW -c FILE` 将其从归档复制到新主题，FILE 为 broker.conf。副本也包含该主题当时的其他消息。][没有一个时间点包含全部消息，请在归档覆盖的范围内，用 {lastDeletedTime} 之前的其他时间重复执行。{restoresPart}][若仍需要这些消息，请让生产者重新发送。{needsResend}][这些事务已被回滚，请在 {producerGroup} 的数据库中找出已提交的事务并重新发送。][若该组的消费者仍未上线，请将其启动；若已无人需要该组，请将其删除。{ofMessages}][若应用像 Flink 那样在别处保存位点，请执行 `raftmq group create {group} -A +offsets.elsewhere=true`。{pulls}][要延长保留未完成的消息，请执行 `raftmq config set unfinishedReservedTimeMs=30d`。{sparingOff}]此项会一直显示，直到执行 [`raftmq loss dismiss -g {group} -T {topic}`][`raftmq loss dismiss -g {producerGroup} -T {topic}`][`raftmq loss dismiss -g {producerGroup}` 清除该组的全部记录{topicDeleted}][`raftmq loss dismiss --all`；请先查看 `raftmq loss list`{ofOthers}]。"],
+  "subscription-unserved": [
+    "消费者组 {group} 在运行，但[自 {lastServedTime} 起]没有任何消费者订阅主题 {topic}；{messages} 条消息在等待",
+    "启动读取此主题的服务，并为它使用单独的消费者组。仅当该组是有意放弃此主题时，才执行 `raftmq group unsubscribe {group} {topic}`。"],
+  "subscriptions-abandoned": [
+    "至少有 {subscriptionCount} 个订阅已被弃用，在消费者返回之前不再产生警告；涉及的组包括：{examples}",
+    "用 `raftmq group prune --idle 30d --dry-run` 列出闲置的组。用 `raftmq group unsubscribe GROUP TOPIC` 结束单个订阅。"],
+  "findings-omitted": [
+    "另有 {count} 项 {finding} 未列出；最近消费过的组排在前面",
+    "`raftmq group list` 列出所有组，`raftmq group describe GROUP` 显示其诊断结果。`raftmq group prune --idle 30d --dry-run` 列出被遗忘的组。"],
   "consumer-beyond-end": [
     "消费者组 {group} 的一个消费者超出了 {brokers} 上 {topics} 的队列末尾，该组已被退回到已存储的位点[；客户端：{clients}]",
     "如果所有节点都回退到了快照，请立即运行 `raftmq cluster accept-revert`，否则消费者可能跳过消息。若没有回退，则是应用设置了错误的位点，此项会在最后一次发生的一小时后消失。"],
@@ -54,8 +63,8 @@ export const APPLICATION_FINDINGS = {
     "消费者组 {group} 处理 {topics} 的大量投递失败：最近一分钟至少有 {count} 条被退回或未及时确认[；客户端：{clients}]",
     "[若应用有意推迟处理消息，这是正常的。{tentative}]在消息变成死信之前，到每个消费者的日志中查找错误。POP 消费者还必须在不可见时间内确认消息，或延长该时间。"],
   "dead-letters": [
-    "消费者组 {group} 有至多 {count} 条死信",
-    "用 `raftmq dlq show {group}` 查看，然后用 `raftmq dlq replay {group} --all` 重放，或用 `raftmq dlq purge {group} --yes` 丢弃。"],
+    "消费者组 {group} 有至多 {count} 条死信[；消费者组 {reader} 在消费这些死信]",
+    "[若这些死信本应由 {reader} 处理，请执行 `raftmq group create {group} -A +dead.letter.handler={reader}`，它已完成的死信即视为已处理。重放会使这些死信再投递一次。][其处理者 {handler} 开始消费时已越过最早的死信，不会处理它们。][用 `raftmq dlq show {group}` 查看，然后用 `raftmq dlq replay {group} --all` 重放，或用 `raftmq dlq purge {group} --yes` 丢弃。{unread}]"],
   "filter-matches-nothing": [
     "消费者组 {group} 的过滤条件 `{filter}` 未匹配主题 {topic} 最近 {messages} 条消息中的任何一条[；客户端：{clients}]",
     "除非这类消息本就少见，请将其与生产者设置的标签和属性对照。标签区分大小写，并以 || 分隔。"],

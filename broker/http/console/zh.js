@@ -170,6 +170,7 @@ export const TEXTS = {
   "Offline": "离线",
   "Offset": "消费位点",
   "Oldest unread": "消费延迟",
+  "Last served": "最近消费",
   "Kept until": "保留至",
   "The next trim": "下一次清理",
   "At the present rate": "按当前速率估算",

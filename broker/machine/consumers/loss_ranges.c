@@ -62,9 +62,9 @@ void losses_note_range(struct machine *machine, const struct queue *queue, int64
         const struct pop_queue *popped = pop_queue_of(place, queue->id);
         if (popped != NULL) {
             const struct work_owner owner = {WORK_MESSAGES, place->group, place->topic};
-            losses_note(machine, &owner, topic_last_eviction(queue->topic),
-                        paged_deliveries_in(popped, &range));
-            losses_note(machine, &owner, eviction, deliveries_in(popped, &range));
+            losses_note_reader(machine, &owner, topic_last_eviction(queue->topic),
+                               paged_deliveries_in(popped, &range));
+            losses_note_reader(machine, &owner, eviction, deliveries_in(popped, &range));
         }
     }
 }
@@ -114,20 +114,31 @@ struct topic_ranges {
     const struct range *end;
 };
 
+static void add_part(struct missed *sum, const struct range *range, int64_t count)
+{
+    if (count > 0) {
+        sum->count += (uint64_t)count;
+        sum->eviction.first_ms = u64_min(sum->eviction.first_ms, range->eviction.first_ms);
+        sum->eviction.last_ms = u64_max(sum->eviction.last_ms, range->eviction.last_ms);
+    }
+}
+
 static void note_reader(void *context, const struct topic_reader *reader)
 {
     const struct topic_ranges *ranges = context;
-    struct eviction eviction = {ranges->first->eviction.rule, UINT64_MAX, 0};
-    uint64_t count = 0;
+    struct missed owed = {.eviction = {ranges->first->eviction.rule, UINT64_MAX, 0}};
+    struct missed later = owed;
     for (const struct range *range = ranges->first; range < ranges->end; range++) {
         int64_t from = i64_max(range->from, topic_reader_offset(reader, range->queue));
-        if (from < range->to) {
-            count += (uint64_t)(range->to - from);
-            eviction.first_ms = u64_min(eviction.first_ms, range->eviction.first_ms);
-            eviction.last_ms = u64_max(eviction.last_ms, range->eviction.last_ms);
-        }
+        int64_t end = topic_reader_end(reader, range->queue);
+        add_part(&owed, range, i64_min(range->to, end) - from);
+        add_part(&later, range, range->to - i64_max(from, end));
     }
-    losses_note(ranges->machine, &reader->owner, eviction, count);
+    losses_note_reader(ranges->machine, &reader->owner, owed.eviction, owed.count);
+    if (later.count > 0) {
+        subscription_note_missed(ranges->machine, reader->subscription, later.eviction,
+                                 later.count);
+    }
 }
 
 void losses_settle(struct machine *machine)

@@ -5,6 +5,7 @@
 #define BROKER_MACHINE_CONSUMERS_LOSS_TABLE_H
 
 #include "broker/machine/consumers/losses.h"
+#include "broker/machine/consumers/subscriptions.h"
 
 /* Valid when zeroed. */
 struct loss_table {
@@ -29,6 +30,12 @@ void losses_settle(struct machine *machine);
 /* Copies the owner's names. */
 void losses_note(struct machine *machine, const struct work_owner *owner, struct eviction eviction,
                  uint64_t count);
+/* The same for a reader of a topic's queues, unless the operator knows of its absence. */
+void losses_note_reader(struct machine *machine, const struct work_owner *owner,
+                        struct eviction eviction, uint64_t count);
+/* Adds to the owner's record at once. */
+void losses_record_missed(struct machine *machine, const struct work_owner *owner,
+                          const struct missed *missed);
 /* The last step of losses_settle(). */
 void losses_record_noted(struct machine *machine);
 enum status loss_load(struct machine *machine, struct slice key, struct slice value);

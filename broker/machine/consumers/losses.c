@@ -175,6 +175,20 @@ void losses_note(struct machine *machine, const struct work_owner *owner, struct
     }
 }
 
+void losses_note_reader(struct machine *machine, const struct work_owner *owner,
+                        struct eviction eviction, uint64_t count)
+{
+    if (count == 0 || (owner->kind == WORK_MESSAGES && group_is_untracked(machine, owner->group))) {
+        return;
+    }
+    struct subscription_row *row = work_subscription(machine, owner);
+    if (row != NULL && row->muted) {
+        subscription_note_missed(machine, row, eviction, count);
+    } else {
+        losses_note(machine, owner, eviction, count);
+    }
+}
+
 static int smallest_first(const void *left, const void *right)
 {
     const struct loss *a = *(const struct loss *const *)left;
@@ -183,17 +197,20 @@ static int smallest_first(const void *left, const void *right)
                                 : (a->count > b->count) - (a->count < b->count);
 }
 
-static void record(struct machine *machine, const struct loss *noted)
+void losses_record_missed(struct machine *machine, const struct work_owner *owner,
+                          const struct missed *missed)
 {
     struct loss_table *table = &machine->losses;
-    const struct key key = key_with_room(table, &noted->owner, noted->eviction.rule);
+    const struct key key = key_with_room(table, owner, missed->eviction.rule);
     struct loss *loss = find_or_add(&table->records, key_slice(&key));
-    table->counts[noted->owner.kind] += loss->count == 0;
-    loss->began_ms = loss->count == 0 ? machine->meta.clock_ms : loss->began_ms;
-    table->totals[noted->owner.kind] += noted->count;
-    grow(loss, noted->eviction, noted->count);
-    loss->deleted_ms = machine->meta.clock_ms;
+    bool first = loss->count == 0;
+    table->counts[owner->kind] += first;
+    loss->began_ms = first ? missed->began_ms : loss->began_ms;
+    table->totals[owner->kind] += missed->count;
+    grow(loss, missed->eviction, missed->count);
+    loss->deleted_ms = missed->ended_ms;
     loss->index = machine->entry_index;
+    table->dirty_index = table->dirty_index == 0 ? machine->entry_index : table->dirty_index;
 }
 
 void losses_record_noted(struct machine *machine)
@@ -212,11 +229,13 @@ void losses_record_noted(struct machine *machine)
     }
     qsort((void *)sorted, count, sizeof(void *), smallest_first);
     for (size_t i = 0; i < count; i++) {
-        record(machine, sorted[i]);
+        uint64_t now_ms = machine->meta.clock_ms;
+        losses_record_missed(
+            machine, &sorted[i]->owner,
+            &(struct missed){sorted[i]->count, sorted[i]->eviction, now_ms, now_ms});
     }
     free((void *)sorted);
     free_all(&table->noted);
-    table->dirty_index = table->dirty_index == 0 ? machine->entry_index : table->dirty_index;
 }
 
 void losses_checkpoint(struct machine *machine, struct kv_batch *batch)
@@ -257,6 +276,7 @@ void apply_loss_dismiss(struct machine *machine, const struct operation *operati
     {
         struct loss *loss = CONTAINER_OF(node, struct loss, node);
         if (loss_is_dismissed_by(loss, &operation->loss_dismiss)) {
+            subscription_mute(machine, work_subscription(machine, &loss->owner));
             kv_batch_delete(machine->deletes, node->key);
             table->counts[loss->owner.kind]--;
             result->discarded++;

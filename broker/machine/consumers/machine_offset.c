@@ -126,6 +126,8 @@ static enum status commit_apply(struct machine *machine, const struct operation 
         offset_row_lower_soft(row, commit->queue_id, 0);
     }
     row_put(machine, row, commit->queue_id, &state);
+    subscription_follow(machine, commit->group, queue,
+                        (struct offset_change){former, state.offset, commit->reset});
     if (!commit->reset && state.offset > former && machine->events.on_committed != NULL) {
         machine->events.on_committed(machine->events.context, commit->group, queue, former,
                                      state.offset);
@@ -183,8 +185,10 @@ enum status offset_move(struct machine *machine, struct slice group, struct topi
     }
     offset_row_lower_soft(row, queue_id, offset);
     struct offset_state state = offset_row_state(row, &topic->queues[queue_id]);
+    const struct offset_change change = {state.offset, offset, false};
     offset_follow(&state, offset, machine->entry_index);
     row_put(machine, row, queue_id, &state);
+    subscription_follow(machine, group, &topic->queues[queue_id], change);
     return STATUS_OK;
 }
 
@@ -217,6 +221,14 @@ void offsets_delete_group(struct machine *machine, struct slice group)
     const struct list *rows;
     while ((rows = name_lists_find(&machine->offsets_by_group, group)) != NULL) {
         row_delete(machine, CONTAINER_OF(rows->next, struct offset_row, same_group));
+    }
+}
+
+void offsets_delete_pair(struct machine *machine, struct slice group, struct slice topic)
+{
+    struct offset_row *row = row_find(machine, group, topic);
+    if (row != NULL) {
+        row_delete(machine, row);
     }
 }
 

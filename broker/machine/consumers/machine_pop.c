@@ -164,6 +164,10 @@ void apply_pop(struct machine *machine, const struct operation *operation,
     if (pop->count == 0) {
         return; // Nothing passed the filter.
     }
+    if (pop->from == POP_FROM_NOWHERE) {
+        subscription_follow(machine, pop->group, &topic->queues[pop->queue_id],
+                            (struct offset_change){-1, pop->offsets[0], false});
+    }
     struct pop_place *place = pop_place_get(machine, pop->group, topic);
     for (uint32_t i = 0; i < pop->count; i++) {
         struct popped copy;
@@ -226,8 +230,8 @@ void apply_ack(struct machine *machine, const struct operation *operation,
             finished++;
         } else if (popped != NULL &&
                    (is_cut(popped) || is_released_in_history(machine, popped, delivery))) {
-            losses_note(machine, &(struct work_owner){WORK_MESSAGES, ack->group, ack->topic},
-                        topic_last_eviction(popped->place->owner), popped->paged.is);
+            losses_note_reader(machine, &(struct work_owner){WORK_MESSAGES, ack->group, ack->topic},
+                               topic_last_eviction(popped->place->owner), popped->paged.is);
             popped_remove(machine, popped);
         }
     }

@@ -139,3 +139,11 @@ void popped_delete_group(struct machine *machine, struct slice group)
         }
     }
 }
+
+void popped_delete_pair(struct machine *machine, struct slice group, struct slice topic)
+{
+    struct pop_place *place = pop_place_find(machine, group, topic);
+    if (place != NULL) {
+        place_drop(machine, place);
+    }
+}

@@ -23,6 +23,7 @@ void popped_reset(struct machine *machine, struct slice group, struct slice topi
 void popped_return(struct machine *machine, struct slice group, struct topic *topic);
 void popped_delete_topic(struct machine *machine, struct topic *topic);
 void popped_delete_group(struct machine *machine, struct slice group);
+void popped_delete_pair(struct machine *machine, struct slice group, struct slice topic);
 
 /* --- machine_popped.c --------------------------------------------------------------------- */
 

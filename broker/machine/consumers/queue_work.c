@@ -25,8 +25,7 @@ struct group_work group_work_find(const struct machine *machine, struct slice gr
 
 struct queue_work queue_work_of(const struct group_work *group, const struct queue *queue)
 {
-    int64_t offset = group->logged ? offset_row_state(group->row, queue).offset
-                                   : offset_row_shown(group->machine, group->row, queue->id);
+    int64_t offset = offset_row_shown(group->machine, group->row, queue->id);
     int64_t next = i64_min(i64_max(offset, queue->offset_first), queue->offset_next);
     struct queue_work work = {offset, next, (uint64_t)(queue->offset_next - next), 0};
     const struct pop_queue *pops = pop_queue_of(group->pops, queue->id);

@@ -11,7 +11,6 @@ struct group_work {
     const struct machine *machine;
     const struct offset_row *row; /* NULL: it has no offset here. */
     const struct pop_place *pops; /* NULL: it has no unacknowledged message. */
-    bool logged;                  /* Set to ignore soft offsets, which a failover takes back. */
 };
 
 struct queue_work {

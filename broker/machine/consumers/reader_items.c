@@ -33,6 +33,16 @@ static bool is_reader(const struct item *item, struct slice *group, struct slice
            split(slice_from(item->node.key, 1), group, topic);
 }
 
+/* NULL unless it is present. */
+static const struct item *reader_of(const struct machine *machine, struct slice group,
+                                    struct slice topic)
+{
+    struct key key = key_offsets(group, topic);
+    key.bytes[0] = ITEM_READER;
+    const struct item *item = machine_item_find(machine, key_slice(&key));
+    return item != NULL && item->present ? item : NULL;
+}
+
 static bool reads_only_elsewhere(const struct machine *machine, const struct item *item,
                                  struct slice *group, struct slice *topic)
 {
@@ -87,6 +97,31 @@ void readers_forget(struct machine *machine, enum item_kind kind, struct slice n
             // reader that was recorded later, for a re-created topic or consumer group.
             item_store(machine, item->node.key, item->stamp + 1, false, (struct slice){0});
         }
+    }
+}
+
+void reader_forget(struct machine *machine, struct slice group, struct slice topic)
+{
+    const struct item *item = reader_of(machine, group, topic);
+    if (item != NULL) {
+        item_store(machine, item->node.key, item->stamp + 1, false, (struct slice){0});
+    }
+}
+
+void reader_follow(struct machine *machine, struct slice pair, uint64_t stamp)
+{
+    struct slice group;
+    struct slice topic;
+    if (!split(pair, &group, &topic)) {
+        return;
+    }
+    // The stamp stays close to the old one, since it decides where the group starts in broker
+    // groups that got the topic later.
+    reader_confirm(machine, pair, stamp);
+    if (reader_of(machine, group, topic) != NULL) {
+        subscription_begin(machine, group, topic);
+    } else if (offset_row_find(machine, group, topic) == NULL) {
+        subscription_delete(machine, subscription_find(machine, group, topic));
     }
 }
 
@@ -167,10 +202,8 @@ void machine_groups_of_topic(const struct machine *machine, struct slice topic, 
 uint64_t machine_reader_since_ms(const struct machine *machine, struct slice group,
                                  const struct topic *topic)
 {
-    struct key key = key_offsets(group, name_slice(&topic->name));
-    key.bytes[0] = ITEM_READER;
-    const struct item *reader = machine_item_find(machine, key_slice(&key));
-    return reader != NULL && reader->present ? reader->stamp : UINT64_MAX;
+    const struct item *reader = reader_of(machine, group, name_slice(&topic->name));
+    return reader != NULL ? reader->stamp : UINT64_MAX;
 }
 
 bool machine_reader_precedes(const struct machine *machine, struct slice group,

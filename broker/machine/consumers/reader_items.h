@@ -16,6 +16,10 @@ bool readers_include(const struct machine *machine, struct slice name);
 /* Deletes the readers of a topic that was deleted here, or of a consumer group whose offsets were.
  * Other broker groups that still have such offsets record their readers again. */
 void readers_forget(struct machine *machine, enum item_kind kind, struct slice name);
+void reader_forget(struct machine *machine, struct slice group, struct slice topic);
+/* Call after an ITEM has stored a reader or its tombstone. A group that still has offsets here is
+ * recorded again, and the subscription begins or ends with the reader. */
+void reader_follow(struct machine *machine, struct slice pair, uint64_t stamp);
 
 /* Like offsets_scan(), but also calls `visit` with a NULL row for each consumer group that reads a
  * topic and has offsets for it only in other broker groups. */

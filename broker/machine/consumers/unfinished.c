@@ -5,6 +5,7 @@
 #include "broker/machine/consumers/queue_work.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/consumers/readers.h"
+#include "common/base/min_max.h"
 #include "common/remoting/names.h"
 
 const char *work_kind_name(enum work_kind kind)
@@ -34,13 +35,21 @@ bool work_key_parse(struct slice key, struct work_owner *owner)
     return size <= NAME_MAX_SIZE && owner->topic.size <= NAME_MAX_SIZE;
 }
 
+struct subscription_row *work_subscription(const struct machine *machine,
+                                           const struct work_owner *owner)
+{
+    return owner->kind == WORK_MESSAGES ? subscription_find(machine, owner->group, owner->topic)
+                                        : NULL;
+}
+
 bool topic_reader_find(const struct machine *machine, const struct work_owner *owner,
                        struct topic_reader *reader)
 {
     struct slice group =
         owner->kind == WORK_DEAD_LETTERS ? slice_text(GROUP_DEAD_LETTERS) : owner->group;
     *reader = (struct topic_reader){*owner, topic_find(machine, owner->topic),
-                                    offset_row_find(machine, group, owner->topic)};
+                                    offset_row_find(machine, group, owner->topic),
+                                    subscription_find(machine, group, owner->topic)};
     return reader->topic != NULL;
 }
 
@@ -49,7 +58,13 @@ int64_t topic_reader_offset(const struct topic_reader *reader, const struct queu
     const struct offset_row *row = reader->row;
     bool stored =
         row != NULL && (uint32_t)queue->id < row->count && row->offsets[queue->id] != OFFSET_NONE;
-    return stored ? row->offsets[queue->id] & ~OFFSET_HELD : 0;
+    return i64_max(stored ? row->offsets[queue->id] & ~OFFSET_HELD : 0,
+                   subscription_start(reader->subscription, queue->id));
+}
+
+int64_t topic_reader_end(const struct topic_reader *reader, const struct queue *queue)
+{
+    return subscription_end(reader->subscription, queue->id);
 }
 
 bool topic_reader_pops(const struct machine *machine, const struct topic_reader *reader)
@@ -60,9 +75,15 @@ bool topic_reader_pops(const struct machine *machine, const struct topic_reader 
 
 uint64_t topic_reader_unfinished(const struct machine *machine, const struct topic_reader *reader)
 {
-    struct group_work work = group_work_of_row(machine, reader->row, reader->topic);
-    work.logged = true;
-    return group_work_lag(&work, reader->topic, reader->topic->queue_count);
+    const struct group_work work = group_work_of_row(machine, reader->row, reader->topic);
+    uint64_t count = 0;
+    for (uint32_t id = 0; id < reader->topic->queue_count; id++) {
+        const struct queue *queue = &reader->topic->queues[id];
+        int64_t first = i64_max(topic_reader_offset(reader, queue), queue->offset_first);
+        int64_t end = i64_min(topic_reader_end(reader, queue), queue->offset_next);
+        count += (uint64_t)i64_max(0, end - first) + queue_work_of(&work, queue).popped;
+    }
+    return count;
 }
 
 void topic_own_reader_visit(const struct machine *machine, const struct topic *topic,
@@ -92,9 +113,12 @@ static void visit_group(const struct visitor *visitor, const struct topic *topic
     struct slice name = name_slice(&topic->name);
     bool own = slice_equals_text(group, GROUP_DEAD_LETTERS) ||
                (topic_is_retry(name) && slice_equals(group, topic_group(name)));
-    if (!own && !group_is_system(group)) {
+    if (!own && !group_is_system(group) && !group_is_untracked(visitor->machine, group)) {
         visitor->visit(visitor->context,
-                       &(struct topic_reader){{WORK_MESSAGES, group, name}, topic, row});
+                       &(struct topic_reader){{WORK_MESSAGES, group, name},
+                                              topic,
+                                              row,
+                                              subscription_find(visitor->machine, group, name)});
     }
 }
 

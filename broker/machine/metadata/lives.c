@@ -49,6 +49,12 @@ struct topic_birth machine_topic_birth(const struct machine *machine, struct sli
     return (struct topic_birth){commits == 0 ? 0 : life->stamp, commits};
 }
 
+uint64_t group_last_used_ms(const struct machine *machine, struct slice group)
+{
+    const struct item *life = life_of(machine, ITEM_CONSUMER_GROUP, group);
+    return life == NULL ? 0 : le64_get(life->value.data);
+}
+
 /* Records that a topic or consumer group was just used. The item changes in place, without a new
  * sequence number, because this is frequent and the item is never sent to another group. */
 static void note_use(struct machine *machine, enum item_kind kind, struct slice name)

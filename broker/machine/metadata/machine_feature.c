@@ -55,6 +55,9 @@ void apply_feature_level(struct machine *machine, const struct operation *operat
     if (gains(before, level, CAPABILITY_IMPORTS_BY_TOPIC)) {
         imports_begin(machine);
     }
+    if (gains(before, level, CAPABILITY_SUBSCRIPTIONS)) {
+        subscriptions_begin(machine);
+    }
 }
 
 enum status feature_level_load(struct machine *machine)

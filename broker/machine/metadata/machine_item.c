@@ -78,11 +78,8 @@ static void store(struct machine *machine, struct slice key, uint64_t stamp, boo
     item_store(machine, key, stamp, present, value);
     if (!present && key.data[0] == ITEM_USER && machine_has(machine, CAPABILITY_USER_STAMPS)) {
         end_quotas(machine, slice_from(key, 1), stamp);
-    } else if (!present && key.data[0] == ITEM_READER) {
-        // If the consumer group still has offsets here, record it as a reader again, with a stamp
-        // close to the old one. The stamp decides where it starts in broker groups that got the
-        // topic later.
-        reader_confirm(machine, slice_from(key, 1), stamp);
+    } else if (key.data[0] == ITEM_READER) {
+        reader_follow(machine, slice_from(key, 1), stamp);
     }
 }
 

@@ -191,6 +191,27 @@ struct operation_unguard {
     uint64_t reset_index; /* Another reset of that queue keeps its guard. */
 };
 
+/* SERVE says that a consumer reads or awaits the topic (consumers/subscriptions.h). */
+struct operation_serve {
+    struct slice group;
+    struct slice topic;
+    int32_t queue_id; /* -1, or a queue in which nothing in [from, start) is for the group. */
+    int64_t from;
+    int64_t start;
+};
+
+struct operation_lapse {
+    struct slice group;
+    struct slice topic;
+    uint64_t served_ms; /* STATUS_STALE if it has been served since. */
+};
+
+/* UNSUBSCRIBE deletes the group's offsets and deliveries in the topic, or gets STATUS_NOT_FOUND. */
+struct operation_unsubscribe {
+    struct slice group;
+    struct slice topic;
+};
+
 enum { OFFSETS_MAX = 1024 };
 struct operation_offsets {
     uint32_t count;
@@ -826,7 +847,19 @@ struct operation_receipts {
     OWN(UNGUARD, 96, unguard, "No consumer from before a reset is left to undo it.",               \
         (GUARD_ENDS, 1, 1, CLIENT, HELD, NONE, 0), apply_unguard, foresee_nothing, any_body,       \
         MAP, TEXT(unguard.group, GROUP_NAME_MAX), TEXT(unguard.topic, TOPIC_NAME_DERIVED_MAX),     \
-        INT(unguard.queue_id), INT(unguard.reset_index))
+        INT(unguard.queue_id), INT(unguard.reset_index))                                           \
+    OWN(SERVE, 97, serve, "A consumer reads or awaits a topic.",                                   \
+        (SUBSCRIPTIONS, 1, 1, CLIENT, HELD, NONE, 0), apply_serve, foresee_nothing, any_body,      \
+        MAP, TEXT(serve.group, GROUP_NAME_MAX), TEXT(serve.topic, TOPIC_NAME_DERIVED_MAX),         \
+        INT(serve.queue_id), INT(serve.from), INT(serve.start))                                    \
+    OWN(LAPSE, 98, lapse, "A subscription that is long unserved is owed no further message.",      \
+        (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_lapse, foresee_nothing, any_body,      \
+        MAP, TEXT(lapse.group, GROUP_NAME_MAX), TEXT(lapse.topic, TOPIC_NAME_DERIVED_MAX),         \
+        INT(lapse.served_ms))                                                                      \
+    OWN(UNSUBSCRIBE, 99, unsubscribe, "An operator ends one subscription.",                        \
+        (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_unsubscribe, foresee_nothing, any_body,\
+        MAP, TEXT(unsubscribe.group, GROUP_NAME_MAX),                                              \
+        TEXT(unsubscribe.topic, TOPIC_NAME_DERIVED_MAX))
 
 /* Lists of fields that several rows of OPERATION_TABLE share. */
 // NOLINTBEGIN(bugprone-macro-parentheses): these are paths of members.

@@ -120,6 +120,7 @@ enum key_family {
     KEY_SEGMENT_USAGE = 'Y',
     KEY_PACK_STATE = 'Z',
     KEY_SENDER = '_',
+    KEY_SUBSCRIPTION = '`',
 };
 
 /* Resident counts of paged rows. */

@@ -90,7 +90,8 @@
     X(STOP_NOTICES, 7, "A stop of all nodes keeps the latest consumer offsets")                    \
     X(LASTING_RESETS, 7, "The leader judges all [commits](offsets.md), and none undoes a reset")   \
     X(SPARING, 7, "Retention can spare [unfinished work](unfinished.md), and records its loss")   \
-    X(GUARD_ENDS, 8, "All replicas learn that a reset [needs no guard](offsets.md#after-a-reset)")
+    X(GUARD_ENDS, 8, "All replicas learn that a reset [needs no guard](offsets.md#after-a-reset)") \
+    X(SUBSCRIPTIONS, 8, "[Subscriptions](subscriptions.md) are state, and lapse when unserved")
 // clang-format on
 
 /* A capability's value is its level, so that constant tables can hold it. */

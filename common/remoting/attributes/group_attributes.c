@@ -54,6 +54,8 @@ static const struct {
     {GROUP_LITE_RESET_EVICTED, is_boolean, "lite.sub.reset.offset.exclusive is true or false"},
     {GROUP_LITE_RESET_UNSUBSCRIBED, is_boolean,
      "lite.sub.reset.offset.unsubscribe is true or false"},
+    {GROUP_OFFSETS_ELSEWHERE, is_boolean, "offsets.elsewhere is true or false"},
+    {GROUP_LETTER_HANDLER, group_name_valid, "dead.letter.handler is the name of a consumer group"},
     {"lite.sub.wildcard", is_never,
      "lite.sub.wildcard is not supported; an ordinary consumer of the parent topic gets all its "
      "messages"},
@@ -74,9 +76,10 @@ const char *group_attributes_parse(const struct text_pair *pairs, size_t count, 
             at++;
         }
         if (at == KNOWN_COUNT) {
-            return "the attributes of a consumer group are priority.factor, lite.bind.topic, "
-                   "lite.sub.model, lite.sub.client.quota and lite.sub.reset.offset.exclusive or "
-                   ".unsubscribe";
+            return "the attributes of a consumer group are priority.factor, offsets.elsewhere, "
+                   "dead.letter.handler, lite.bind.topic, lite.sub.model, lite.sub.client.quota "
+                   "and "
+                   "lite.sub.reset.offset.exclusive or .unsubscribe";
         }
         if (seen[at]) {
             return "an attribute is named twice";

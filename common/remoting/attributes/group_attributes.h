@@ -12,6 +12,8 @@
 #define GROUP_LITE_QUOTA "lite.sub.client.quota"
 #define GROUP_LITE_RESET_EVICTED "lite.sub.reset.offset.exclusive"
 #define GROUP_LITE_RESET_UNSUBSCRIBED "lite.sub.reset.offset.unsubscribe"
+#define GROUP_OFFSETS_ELSEWHERE "offsets.elsewhere"
+#define GROUP_LETTER_HANDLER "dead.letter.handler"
 
 enum { GROUP_ATTRIBUTES_MAX = 1024 /* The most bytes of the stored text, and of changes. */ };
 
@@ -50,6 +52,11 @@ static inline int32_t group_lite_quota(struct slice kept)
 static inline bool group_lite_exclusive(struct slice kept)
 {
     return slice_equals_text(group_attribute(kept, GROUP_LITE_MODEL), "Exclusive");
+}
+
+static inline bool group_keeps_offsets_elsewhere(struct slice kept)
+{
+    return slice_equals_text(group_attribute(kept, GROUP_OFFSETS_ELSEWHERE), "true");
 }
 
 #endif

@@ -32,6 +32,7 @@ bool request_can_be_rehearsed(int32_t code)
     case REQUEST_RAFTMQ_TXN_FORGET:
     case REQUEST_RAFTMQ_LOSS_DISMISS:
     case REQUEST_RAFTMQ_SKIP_MESSAGE:
+    case REQUEST_RAFTMQ_UNSUBSCRIBE:
         return true;
     default:
         return false;

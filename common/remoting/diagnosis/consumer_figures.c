@@ -7,13 +7,15 @@ void figure_add(struct figure *total, enum figure_kind kind, struct figure part)
     } else if (part.value > total->value) {
         total->value = part.value;
     }
-    total->unknown |= part.unknown || !(total->value >= 0 && total->value < (double)INT64_MAX);
+    bool known = total->state != FIGURE_UNKNOWN && figure_is_known(part) && total->value >= 0 &&
+                 total->value < (double)INT64_MAX;
+    *total = figure_if(known, total->value);
 }
 
 static void put(struct json_writer *json, const char *key, enum figure_kind kind,
                 struct figure figure)
 {
-    if (figure.unknown) {
+    if (!figure_is_known(figure)) {
         return;
     }
     json_key(json, key);

@@ -21,13 +21,25 @@ enum figure_kind { FIGURE_COUNT, FIGURE_RATE, FIGURE_HIGHEST };
     X(in_flight, "inFlight", FIGURE_COUNT)                                                         \
     X(wait_ms, "waitMs", FIGURE_HIGHEST)                                                           \
     X(finish_rate, "finishRate", FIGURE_RATE)                                                      \
-    X(fail_rate, "failRate", FIGURE_RATE)
+    X(fail_rate, "failRate", FIGURE_RATE)                                                          \
+    X(served_ms, "lastServedTime", FIGURE_HIGHEST)
 
-/* A figure is unknown if a broker is too old to give it, or has met a bound. JSON then omits it. */
+/* A figure is unknown if nobody has filled it, a broker is too old to give it, or one has met a
+ * bound. JSON then omits it. */
 struct figure {
-    bool unknown;
+    enum { FIGURE_UNFILLED, FIGURE_KNOWN, FIGURE_UNKNOWN } state;
     double value;
 };
+
+static inline struct figure figure_if(bool known, double value)
+{
+    return (struct figure){known ? FIGURE_KNOWN : FIGURE_UNKNOWN, value};
+}
+
+static inline bool figure_is_known(struct figure figure)
+{
+    return figure.state == FIGURE_KNOWN;
+}
 
 struct consumer_figures {
 #define FIGURE_MEMBER(member, key, kind) struct figure member;

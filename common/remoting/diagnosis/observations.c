@@ -29,6 +29,15 @@ void observations_end(struct observations *report)
         }
     }
     json_end(&report->json, ']');
+    json_key(&report->json, "omitted");
+    json_begin(&report->json, '{');
+    for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
+        if (report->counts[kind] > report->per_kind_max) {
+            json_member_int(&report->json, observation_word(kind),
+                            report->counts[kind] - report->per_kind_max);
+        }
+    }
+    json_end(&report->json, '}');
 }
 
 bool observation_begin(struct observations *report, enum observation_kind kind, const char *key,

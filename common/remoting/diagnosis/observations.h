@@ -1,7 +1,7 @@
 /* Reports of the application mistakes that a replica or a nameserver has seen (decision 0121).
  *
- * A report is {"observations": [{"kind": …, …}], "truncated": [kinds]}. Each observation is true of
- * one server; admin/findings judges them together. Pure; any thread. */
+ * A report is {"observations": [{"kind": …, …}], "truncated": [kinds], "omitted": {kind: count}}.
+ * Each observation is true of one server; admin/findings judges them together. Pure; any thread. */
 #ifndef COMMON_REMOTING_DIAGNOSIS_OBSERVATIONS_H
 #define COMMON_REMOTING_DIAGNOSIS_OBSERVATIONS_H
 
@@ -50,6 +50,8 @@
     X(CHECKER_PREMATURE, "checker-premature")                                                      \
     X(UNFINISHED_AT_RISK, "unfinished-at-risk")                                                    \
     X(UNFINISHED_LOST, "unfinished-lost")                                                          \
+    X(SUBSCRIPTION_UNSERVED, "subscription-unserved")                                              \
+    X(SUBSCRIPTIONS_ABANDONED, "subscriptions-abandoned")                                          \
     X(CONSUMERS_CRASH, "consumers-crash")                                                          \
     X(CONSUMERS_AWAY, "consumers-away")                                                            \
     X(QUEUE_WAITING, "queue-waiting")                                                              \

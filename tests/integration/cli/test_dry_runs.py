@@ -38,6 +38,8 @@ REHEARSED = [
     ("offset skip", "-g Readers Doomed/broker-a/0@0"),
     ("offset reset", "-g Nobody -T Doomed --latest"),
     ("offset reset", "-g Readers -T %LMQ%door --earliest"), ("topic delete", "%LMQ%door"),
+    ("group unsubscribe", "Readers Doomed"), ("group unsubscribe", "Readers Doomed"),
+    ("group prune", "--idle 90d --yes"),
     ("topic delete", "%LMQ%door"), ("group delete", "Readers"), ("group delete", "Readers"),
     ("txn commit", "{half}"), ("txn rollback", "{half}"), ("txn recheck", "{half}"),
     ("txn rollback", "{committed}"), ("txn recheck", "{committed}"), ("txn commit", "broker-a:7"),

@@ -51,7 +51,7 @@ STAGES = {
                 "message delayed", "support-bundle", "version", "loss list", "loss dismiss"],
     "changing": ["message recall", "message resend", "dlq list", "dlq show", "dlq replay",
                  "dlq purge", "offset reset", "offset skip", "topic resize", "topic purge",
-                 "topic delete", "group delete",
+                 "group unsubscribe", "group prune", "topic delete", "group delete",
                  "config set", "config get", "config list", "config unset",
                  "user create", "acl grant", "acl deny", "acl list", "acl revoke", "quota set",
                  "quota get", "quota list", "quota delete", "user update", "user list",

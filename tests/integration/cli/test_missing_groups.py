@@ -18,6 +18,7 @@ WITH_A_GROUP_DOWN = {
     "doctor": ("", DEGRADED), "cluster status": ("", DEGRADED), "backup status": ("", DEGRADED),
     "leader show": ("", 0), "node list": ("", 0), "broker-group list": ("", None),
     "group create": ("Late", 0), "group delete": ("Idle", 0),  # The record takes these.
+    "group unsubscribe": "Billing Spare", "group prune": "--idle 90d --yes",
     "leader transfer": "broker-b", "node add": "1", "node promote": "1", "node remove": "9",
     "node replace": "9 1", "node drain": "1 --undo",
     "topic create": "Orders -q 2", "topic list": "", "topic describe": "Orders",

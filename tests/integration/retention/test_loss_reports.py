@@ -133,10 +133,9 @@ def test_a_loss_stays_until_it_is_seen_and_dismissed(cluster):
         leader.send(send_fields("Pay", 0, {}), b"paid")
         wait_for("a further loss", lambda: counts() == [2, 1])
         assert json.loads(call(leader, Request.RAFTMQ_LOSS_DISMISS, index=seen).body)["losses"]
-        for model, count in ("BROADCASTING", 1), ("CLUSTERING", 3):
-            heartbeat(leader, "billing", "Pay", messageModel=model)
-            found = wait_subjects(cluster, "unfinished-lost", UNREAD)[UNREAD]
-            assert (found["evidence"]["count"], counts()) == (count, [2, 1])
+        heartbeat(leader, "billing", "Pay", messageModel="BROADCASTING")  # It silences nothing.
+        found = wait_subjects(cluster, "unfinished-lost", UNREAD)[UNREAD]
+        assert (found["evidence"]["count"], counts()) == (3, [2, 1])
     assert "lost: 3; rule: topic" in cluster.cli("group", "describe", "billing")
     cluster.add_user("shop", "Get", "Group:other")
     assert "billing" not in cluster.cli("group", "list", "-ojson", user="shop")

@@ -457,6 +457,10 @@ void ledger_offset_set(struct ledger_group *group, struct slice consumers, struc
     struct ledger_offset *known = offset_find(group, consumers, topic, queue_id, &key);
     ledger_work_finished(group, ledger_queue_find(group, topic, queue_id),
                          known == NULL ? 0 : known->offset, offset);
+    if (known == NULL || known->offset != offset) {
+        ledger_work_moved(group,
+                          &(struct offset_commit){consumers, topic, queue_id, .offset = offset});
+    }
     if (known != NULL) {
         buf_close(&key);
         known->offset = offset;
@@ -551,6 +555,17 @@ static void apply_lmq(struct ledger_group *group, const struct operation *operat
     }
 }
 
+static void apply_dead_letter(struct ledger_group *group, const struct operation *operation,
+                              uint64_t position)
+{
+    if (ledger_pop_give_up(group, &operation->dead_letter)) {
+        const struct operation message = {.body = operation->dead_letter.message};
+        apply_message(group, &message,
+                      position + OPERATION_HEADER +
+                          (uint64_t)(message.body.data - operation->body.data));
+    }
+}
+
 static void apply_consumer_operation(struct ledger_group *group, const struct operation *operation,
                                      uint64_t position)
 {
@@ -582,15 +597,12 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
         ledger_apply_release(group, &operation->release);
         return;
     case OPERATION_DEAD_LETTER:
-        if (ledger_pop_give_up(group, &operation->dead_letter)) {
-            const struct operation message = {.body = operation->dead_letter.message};
-            apply_message(group, &message,
-                          position + OPERATION_HEADER +
-                              (uint64_t)(message.body.data - operation->body.data));
-        }
+        apply_dead_letter(group, operation, position);
         return;
     case OPERATION_ITEM:
-        ledger_work_item(group, &operation->item);
+    case OPERATION_SERVE:
+    case OPERATION_LAPSE:
+        ledger_work_apply(group, operation);
         return;
     case OPERATION_BACKUP:
     case OPERATION_RECEIPTS:
@@ -670,6 +682,7 @@ static void apply_operation(struct ledger_group *group, const struct operation *
     case OPERATION_USER_PUT:
         return;
     case OPERATION_FEATURE_LEVEL:
+        ledger_work_apply(group, operation);
         group->feature_level = operation->feature_level;
         return;
     case OPERATION_CLAIM:

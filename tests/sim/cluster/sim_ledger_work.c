@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/sim_ledger_work.h"
 
 #include "broker/machine/consumers/losses.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/items/items.h"
 #include "common/base/cluster/feature_level.h"
 #include "common/base/min_max.h"
@@ -14,6 +15,8 @@
 
 #define PROMISE "finished, readable or recorded"
 
+enum { QUEUES_MAX = 64 };
+
 struct tally {
     uint64_t count;
     uint64_t first_ms;
@@ -24,6 +27,11 @@ struct work {
     struct map_node node;
     struct work_owner owner;
     uint64_t reads_from; /* The position from which it reads the topic's queues; 0: it does not. */
+    uint64_t served_ms;
+    uint64_t lapsed_at; /* The position from which it is owed nothing; 0: there is none. */
+    bool abandoned;     /* Retention had overtaken it before feature level 8. */
+    int64_t starts[QUEUES_MAX];
+    uint64_t unowed; /* Of the lost ones, those that need no record until it is served again. */
     struct tally lost;
     /* Of the lost ones, those that a consumer held and then finished. They need no record. */
     uint64_t finished_late;
@@ -64,7 +72,7 @@ void ledger_work_reader(struct ledger_group *group, struct slice consumers, stru
     }
 }
 
-void ledger_work_item(struct ledger_group *group, const struct operation_item *item)
+static void learn_reader(struct ledger_group *group, const struct operation_item *item)
 {
     if (item->key.size > 0 && item->key.data[0] == ITEM_READER && item->value.size > 0) {
         struct slice consumers = slice_text((const char *)item->key.data + 1);
@@ -81,13 +89,119 @@ void ledger_work_finished(const struct ledger_group *group, struct ledger_queue 
     }
 }
 
+/* ---- Subscriptions ---- */
+
+static struct work *subscription_of(struct ledger_group *group, struct slice consumers,
+                                    struct slice topic)
+{
+    return work_of(group, &(struct work_owner){WORK_MESSAGES, consumers, topic});
+}
+
+static void serve(const struct ledger_group *group, struct work *work)
+{
+    if (work->lapsed_at != 0) { // A trim may be under way.
+        ledger_counts()->returns++;
+        work->reads_from = group->position;
+    }
+    work->served_ms = group->clock_ms;
+    work->lapsed_at = work->unowed = 0;
+    work->abandoned = false;
+}
+
+void ledger_work_moved(struct ledger_group *group, const struct offset_commit *commit)
+{
+    struct work *work = subscription_of(group, commit->group, commit->topic);
+    ASSERT(commit->queue_id < QUEUES_MAX);
+    work->starts[commit->queue_id] = i64_min(work->starts[commit->queue_id], commit->offset);
+    serve(group, work);
+}
+
+static void apply_serve(struct ledger_group *group, const struct operation_serve *told)
+{
+    struct work *work = subscription_of(group, told->group, told->topic);
+    const struct ledger_queue *queue = ledger_queue_find(group, told->topic, told->queue_id);
+    int64_t offset = ledger_offset_find(group, told->group, told->topic, told->queue_id);
+    if (queue != NULL && told->start <= (int64_t)queue->count) {
+        int64_t *start = &work->starts[told->queue_id];
+        // No simulated filter drops anything, so a start can pass only what is older or deleted.
+        if (told->start > i64_max(i64_max(*start, offset), (int64_t)queue->first) &&
+            !queue->items[told->start - 1].lost && work->reads_from != 0 &&
+            queue->items[told->start - 1].position > work->reads_from) {
+            sim_violation(PROMISE, "%.*s is no longer owed %s/%d below %" PRId64 " in %s",
+                          SLICE_ARGS(told->group), queue->topic.text, queue->queue_id, told->start,
+                          group->name.text);
+        }
+        *start =
+            told->start < *start || i64_max(*start, offset) >= told->from ? told->start : *start;
+    }
+    serve(group, work);
+}
+
+static void apply_lapse(struct ledger_group *group, const struct operation_lapse *told)
+{
+    struct work *work = subscription_of(group, told->group, told->topic);
+    if (work->lapsed_at == 0 && work->served_ms <= told->served_ms) {
+        sim_sparing_check_lapse(group, &work->owner, told->served_ms);
+        ledger_counts()->lapses++;
+        work->lapsed_at = group->position;
+    }
+}
+
+static bool is_overtaken(const struct ledger_group *group, const struct work_owner *owner)
+{
+    bool has_offsets = false;
+    bool overtaken = false;
+    bool trimmed = false;
+    for (int32_t id = 0; id < QUEUES_MAX; id++) {
+        const struct ledger_queue *queue = ledger_queue_find(group, owner->topic, id);
+        int64_t offset = ledger_offset_find(group, owner->group, owner->topic, id);
+        int64_t first = queue == NULL ? 0 : (int64_t)queue->first;
+        has_offsets |= offset >= 0;
+        overtaken |= offset >= 0 && offset < first;
+        trimmed |= first > 0;
+    }
+    return has_offsets ? overtaken : trimmed && !topic_is_retry(owner->topic);
+}
+
+static void upgrade(struct ledger_group *group)
+{
+    MAP_FOREACH(node, &group->work)
+    {
+        struct work *work = CONTAINER_OF(node, struct work, node);
+        if (work->owner.kind == WORK_MESSAGES && work->reads_from != 0 &&
+            is_overtaken(group, &work->owner)) {
+            work->abandoned = true;
+            work->lapsed_at = group->position;
+        }
+    }
+}
+
+void ledger_work_apply(struct ledger_group *group, const struct operation *operation)
+{
+    if (operation->type == OPERATION_ITEM) {
+        learn_reader(group, &operation->item);
+    } else if (operation->type == OPERATION_SERVE) {
+        apply_serve(group, &operation->serve);
+    } else if (operation->type == OPERATION_LAPSE) {
+        apply_lapse(group, &operation->lapse);
+    } else if (group->feature_level < FEATURE_LEVEL_8 &&
+               operation->feature_level >= FEATURE_LEVEL_8) {
+        upgrade(group);
+    }
+}
+
+static bool is_owed(const struct work *work, const struct ledger_item *item)
+{
+    return work->lapsed_at == 0 || item->position < work->lapsed_at;
+}
+
 static bool awaits(const struct ledger_group *group, const struct work *work,
                    const struct ledger_queue *queue, size_t offset)
 {
     const struct work_owner *owner = &work->owner;
     return work->reads_from != 0 && slice_equals(owner->topic, name_slice(&queue->topic)) &&
-           (ledger_offset_find(group, owner->group, owner->topic, queue->queue_id) <=
-                (int64_t)offset ||
+           (i64_max(ledger_offset_find(group, owner->group, owner->topic, queue->queue_id),
+                    work->starts[queue->queue_id]) <= (int64_t)offset ||
             ledger_is_popped(group, owner->group, queue, offset));
 }
 
@@ -96,7 +210,8 @@ bool ledger_work_awaits(const struct ledger_group *group, const struct ledger_qu
 {
     MAP_FOREACH(node, &group->work)
     {
-        if (awaits(group, CONTAINER_OF(node, struct work, node), queue, offset)) {
+        const struct work *work = CONTAINER_OF(node, struct work, node);
+        if (awaits(group, work, queue, offset) && is_owed(work, &queue->items[offset])) {
             return true;
         }
     }
@@ -144,7 +259,7 @@ void ledger_work_delete(struct ledger_group *group, struct ledger_queue *queue, 
     ledger_counts()->released += item->spared && !ledger_work_awaits(group, queue, offset);
     MAP_FOREACH(node, &group->work)
     {
-        const struct work *work = CONTAINER_OF(node, struct work, node);
+        struct work *work = CONTAINER_OF(node, struct work, node);
         if (!awaits(group, work, queue, offset)) {
             continue;
         }
@@ -152,7 +267,12 @@ void ledger_work_delete(struct ledger_group *group, struct ledger_queue *queue, 
         if (group->deletion.purges) {
             return;
         }
-        if (work->reads_from <= item->position) { // A later reader may come too late for a trim.
+        if (!is_owed(work, item) || work->abandoned) {
+            work->unowed++;
+        }
+        // A later reader may come too late for a trim.
+        if (work->reads_from <= item->position && is_owed(work, item) &&
+            (!work->abandoned || item->spared)) {
             sim_sparing_check_loss(group, &work->owner, item->logged_ms);
         }
         ledger_work_lose(group, &work->owner, item->logged_ms);
@@ -201,7 +321,20 @@ void ledger_work_compare(const struct ledger_group *group, const char *who,
     {
         const struct work *work = CONTAINER_OF(node, struct work, node);
         bool unnamed = false;
-        const struct tally recorded = recorded_of(machine, &work->owner, &unnamed);
+        struct tally recorded = recorded_of(machine, &work->owner, &unnamed);
+        const struct subscription_row *row = work_subscription(machine, &work->owner);
+        const struct missed missed = row == NULL ? (struct missed){0} : row->missed;
+        if (missed.count > work->unowed) {
+            sim_violation(PROMISE,
+                          "%s is silent about %" PRIu64 " lost messages of %.*s in %s, "
+                          "of which only %" PRIu64 " were not owed",
+                          who, missed.count, SLICE_ARGS(work->owner.group), group->name.text,
+                          work->unowed);
+        }
+        if (missed.count > 0) {
+            add(&recorded,
+                (struct tally){missed.count, missed.eviction.first_ms, missed.eviction.last_ms});
+        }
         struct tally lost = work->lost;
         lost.count -=
             u64_min(work->finished_late, lost.count - u64_min(lost.count, recorded.count));
@@ -215,7 +348,7 @@ void ledger_work_compare(const struct ledger_group *group, const char *who,
                           group->name.text, lost.first_ms, lost.last_ms, who, recorded.count,
                           recorded.first_ms, recorded.last_ms);
         }
-        totals[work->owner.kind] += lost.count;
+        totals[work->owner.kind] += lost.count - missed.count;
     }
     for (enum work_kind kind = 0; kind < WORK_KINDS; kind++) {
         if (machine_lost_total(machine, kind) != totals[kind]) {

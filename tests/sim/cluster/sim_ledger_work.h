@@ -8,12 +8,14 @@
 
 /* A consumer group reads the topic from now on. */
 void ledger_work_reader(struct ledger_group *group, struct slice consumers, struct slice topic);
-/* Learns the readers that have offsets only in other broker groups. */
-void ledger_work_item(struct ledger_group *group, const struct operation_item *item);
+/* Takes an ITEM, SERVE or LAPSE, or a FEATURE_LEVEL before the level rises. */
+void ledger_work_apply(struct ledger_group *group, const struct operation *operation);
 /* A reader has finished the messages in [from, to). Accepts a NULL queue. */
 void ledger_work_finished(const struct ledger_group *group, struct ledger_queue *queue,
                           int64_t from, int64_t to);
-/* Whether any reader has yet to finish the message. Lite cursors do not count. */
+/* A consumer group's offset has changed. */
+void ledger_work_moved(struct ledger_group *group, const struct offset_commit *commit);
+/* Whether any reader is owed the message, and has yet to finish it. Lite cursors do not count. */
 bool ledger_work_awaits(const struct ledger_group *group, const struct ledger_queue *queue,
                         size_t offset);
 

@@ -216,6 +216,8 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("lost by spare time", r->ledger.lost_by[LOSS_BY_SPARE_TIME])                                 \
     X("lost by spare space", r->ledger.lost_by[LOSS_BY_SPARE_SPACE])                               \
     X("lost pops", r->ledger.lost_pops)                                                            \
+    X("subscriptions lapsed", r->ledger.lapses)                                                    \
+    X("returns after a lapse", r->ledger.returns)                                                  \
     X("lost retries", r->ledger.lost_retries)                                                      \
     X("lost dead letters", r->ledger.lost_letters)                                                 \
     X("lost transactions", r->ledger.lost_halves)                                                  \

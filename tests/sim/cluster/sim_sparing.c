@@ -98,6 +98,17 @@ void sim_sparing_check_loss(const struct ledger_group *group, const struct work_
     }
 }
 
+void sim_sparing_check_lapse(const struct ledger_group *group, const struct work_owner *owner,
+                             uint64_t served_ms)
+{
+    if (group->clock_ms - served_ms <
+        (sparing.plan->spare_ms == 0 ? UINT64_C(30) * 24 * 3600 * 1000 : sparing.plan->spare_ms)) {
+        sim_violation(PROMISE, "%.*s lapses in %s after %" PRIu64 " of %" PRIu64 " ms",
+                      SLICE_ARGS(owner->group), group->name.text, group->clock_ms - served_ms,
+                      sparing.plan->spare_ms);
+    }
+}
+
 void sim_sparing_check_needed(const struct ledger_group *group, const struct ledger_queue *queue,
                               size_t end)
 {

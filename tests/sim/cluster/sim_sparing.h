@@ -19,6 +19,9 @@ void sim_sparing_note_retention(struct slice topic, uint64_t kept_ms);
 /* Retention deletes unfinished work, whose age counts from this log time. */
 void sim_sparing_check_loss(const struct ledger_group *group, const struct work_owner *owner,
                             uint64_t since_ms);
+/* A subscription that the log last saw served at that time is owed nothing new from now on. */
+void sim_sparing_check_lapse(const struct ledger_group *group, const struct work_owner *owner,
+                             uint64_t served_ms);
 /* A SPARE packs the queue's messages up to `end`. */
 void sim_sparing_check_needed(const struct ledger_group *group, const struct ledger_queue *queue,
                               size_t end);

@@ -19,7 +19,7 @@ uint64_t spare_first_unpacked(const struct broker *broker, const struct queue *q
                               int64_t *offset)
 {
     struct index_entry entry;
-    *offset = i64_max(backlogs_floor(broker, queue), queue_packed_end(queue));
+    *offset = backlogs_next_owed(broker, queue, queue_packed_end(queue));
     if (*offset >= queue->offset_next ||
         machine_queue_peek(broker->machine, queue, *offset, &entry) != STATUS_OK) {
         return UINT64_MAX;
@@ -113,4 +113,22 @@ struct spare_limit history_survey_spared(struct broker *broker, const struct spa
                                              .until = (segment + 1) * SEGMENT_SIZE};
     }
     return (struct spare_limit){u64_min(safe, due), skipped < due && skipped == safe};
+}
+
+uint64_t history_spared_log_size(const struct broker *broker)
+{
+    struct machine_segment oldest;
+    size_t count;
+    uint64_t size = 0;
+    const struct held_pack *packs = machine_packs(broker->machine, &count);
+    if (!machine_segment_find(
+            broker->machine, machine_cut_done(broker->machine).log_first / SEGMENT_SIZE, &oldest)) {
+        return 0;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct held_pack *held = &packs[i];
+        bool in_log = held->pack.lineage == 0 && held->changed_ms >= oldest.first_ms;
+        size += in_log && held->pack.class_ms == PACK_CLASS_SPARED ? held->pack.size : 0;
+    }
+    return size;
 }

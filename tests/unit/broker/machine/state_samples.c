@@ -4,6 +4,7 @@
 #include "broker/features/lite/state/lmq_feeds.h"
 #include "broker/features/mirror/state/mirror_state.h"
 #include "broker/features/tiering/state/packs.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/delays/delays.h"
 #include "broker/machine/items/items.h"
 #include "broker/machine/items/users.h"
@@ -183,6 +184,16 @@ bool has_MODES(struct driver *driver, const struct site *site)
 {
     (void)site;
     return machine_mode_find(driver->machine, GROUP, TOPIC).mode == REQUEST_MODE_POP;
+}
+
+void make_SUBSCRIPTIONS(struct driver *driver, struct site *site)
+{
+    make_OFFSETS(driver, site);
+}
+
+bool has_SUBSCRIPTIONS(struct driver *driver, const struct site *site)
+{
+    return subscription_find(driver->machine, GROUP, TOPIC) != NULL;
 }
 
 void make_POPS(struct driver *driver, struct site *site)

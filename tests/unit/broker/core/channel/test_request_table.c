@@ -35,6 +35,7 @@ static void put_right(struct buf *page, unsigned actions, enum resource_rule res
                                           [ON_CLUSTER_RAW] = "cluster",
                                           [ON_TOPIC] = "topic",
                                           [ON_GROUP] = "consumer group",
+                                          [ON_GROUP_FIELD] = "consumer group",
                                           [ON_TOPIC_GROUP] = "topic and consumer group",
                                           [ON_RESET] = "topic and consumer group"};
     const char *joint = "";

@@ -1,0 +1,134 @@
+#include "broker/core/consume/serving.h"
+
+#include "broker/core/backlogs/backlogs.h"
+#include "broker/core/broker.h"
+#include "broker/core/consume/queue_start.h"
+#include "broker/core/stats/first_match.h"
+#include "broker/machine/consumers/subscriptions.h"
+#include "common/base/min_max.h"
+#include "common/remoting/body_heartbeat.h"
+
+enum { PAUSE_MS = 5000 /* Between two like proposals. */, OPERATION_SIZE_ABOUT = 64 };
+
+static void propose(struct broker *broker, const struct operation_serve *serve)
+{
+    struct buf *entry;
+    size_t size = OPERATION_SIZE_ABOUT + serve->group.size + serve->topic.size;
+    if (proposer_begin(&broker->proposer, size, &entry) == STATUS_OK) { // Otherwise a later one.
+        entry_put_serve(entry, serve);
+        proposer_add(&broker->proposer, &(struct waiter){.rides = true});
+    }
+}
+
+/* Returns whether the pause since *last_ms is over, and then begins the next. */
+static bool take_turn(const struct broker *broker, uint64_t *last_ms)
+{
+    uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
+    bool over =
+        *last_ms == 0 || now_ms - *last_ms >= u64_min(PAUSE_MS, backlogs_serve_period_ms(broker));
+    *last_ms = over ? now_ms : *last_ms;
+    return over;
+}
+
+/* Returns NULL if there is no subscription, or the consumers broadcast and so do not serve it. */
+static struct subscription_row *note(struct broker *broker, struct slice group, struct slice topic)
+{
+    struct subscription_row *row = subscription_find(broker->machine, group, topic);
+    const struct client_group *members =
+        row == NULL ? NULL : channels_group(&broker->channels, MEMBER_CONSUMER, group);
+    if (row == NULL || (members != NULL && members->message_model == MODEL_BROADCASTING)) {
+        return NULL;
+    }
+    row->seen_ms = broker_now_ms(broker);
+    bool due = row->lapsed || row->muted ||
+               row->seen_ms >= row->served_ms + backlogs_serve_period_ms(broker);
+    if (due && take_turn(broker, &row->proposed_ms)) {
+        propose(broker, &(struct operation_serve){group, topic, .queue_id = -1});
+    }
+    return row;
+}
+
+void serving_note(struct broker *broker, struct slice group, struct slice topic)
+{
+    (void)note(broker, group, topic);
+}
+
+/* What a pull has shown of the messages from `front` on. It holds the filter. */
+struct search {
+    struct name group;
+    struct name topic;
+    int32_t queue_id;
+    int64_t front; /* -1: the group has neither an offset nor a start here. */
+    int64_t pulled;
+    struct queue_progress seen;
+    struct message_filter *filter;
+};
+
+static int64_t find_start(struct broker *broker, const struct search *search,
+                          const struct queue *queue)
+{
+    int64_t start = search->front;
+    if (search->front < 0) {
+        // The consumer may have fetched messages at another replica before.
+        return queue_first_since(broker, name_slice(&search->group), queue, &start) == STATUS_OK
+                   ? i64_min(start, search->seen.began)
+                   : -1;
+    }
+    if (search->filter->sql == NULL) {
+        start = tags_first_match(broker->machine, &search->filter->tags, queue,
+                                 i64_max(start, queue->offset_first), search->seen.unmatched_from);
+    }
+    return start >= search->seen.unmatched_from ? search->pulled : start;
+}
+
+static bool attempt_search(struct broker *broker, void *context)
+{
+    const struct search *search = context;
+    struct slice group = name_slice(&search->group);
+    struct slice topic = name_slice(&search->topic);
+    const struct queue *queue = machine_queue_find(broker->machine, topic, search->queue_id);
+    int64_t start = queue == NULL ? -1 : find_start(broker, search, queue);
+    if (store_missed(broker)) {
+        return false;
+    }
+    struct queue_progress *seen =
+        start > search->front ? traffic_progress(&broker->traffic, group, queue) : NULL;
+    if (seen != NULL && seen->began == search->seen.began) { // No consumer has gone back since.
+        seen->began = i64_max(seen->began, start);
+        propose(broker, &(struct operation_serve){group, topic, queue->id, search->front, start});
+    }
+    message_filter_release(search->filter);
+    return true;
+}
+
+void serving_note_pull(struct broker *broker, const struct pull *pull, int64_t offset)
+{
+    struct slice group = name_slice(&pull->group);
+    struct slice topic = name_slice(&pull->topic);
+    const struct queue *queue = machine_queue_find(broker->machine, topic, pull->queue_id);
+    const struct subscription_row *row = note(broker, group, topic);
+    struct queue_progress *seen = traffic_progress(&broker->traffic, group, queue);
+    if (!seen->unbroken || pull->offset != seen->pulled) {
+        seen->began = seen->unmatched_from = pull->offset;
+        seen->unbroken = true;
+    }
+    if (row == NULL || pull->offset < offset || pull->offset > queue->offset_next) {
+        return;
+    }
+    int64_t start = subscription_start(row, queue->id);
+    int64_t front = i64_max(offset, start);
+    bool filtered = pull->filter->sql != NULL || !pull->filter->tags.all;
+    // A push consumer commits past what it does not want. A pull consumer does not.
+    bool passes = !pull->pushes && (front < 0 || (filtered && front < pull->offset));
+    if ((seen->began >= start && !passes) || !take_turn(broker, &seen->start_proposed_ms)) {
+        return;
+    }
+    if (seen->began < start) {
+        propose(broker, &(struct operation_serve){group, topic, queue->id, INT64_MAX, seen->began});
+        return;
+    }
+    struct search search = {pull->group,  pull->topic, queue->id,   front,
+                            pull->offset, *seen,       pull->filter};
+    message_filter_hold(pull->filter);
+    store_attempt(broker, attempt_search, &search, sizeof search, 0);
+}

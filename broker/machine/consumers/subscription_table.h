@@ -1,0 +1,60 @@
+/* How apply keeps the subscriptions (subscriptions.h). Nothing here has an effect below feature
+ * level 8. Private to broker/machine. */
+#ifndef BROKER_MACHINE_CONSUMERS_SUBSCRIPTION_TABLE_H
+#define BROKER_MACHINE_CONSUMERS_SUBSCRIPTION_TABLE_H
+
+#include "broker/machine/consumers/subscriptions.h"
+
+/* Valid once `dirty` is initialized. */
+struct subscription_table {
+    struct map rows;
+    struct map by_topic; /* name_lists.h */
+    struct map by_group;
+    struct list dirty;
+    size_t range_count; /* Of all rows. */
+};
+
+/* --- subscription_table.c ----------------------------------------------------------------- */
+
+/* Returns the pair's row, which is new and served now if it had none. NULL if the topic is missing.
+ */
+struct subscription_row *subscription_begin(struct machine *machine, struct slice group,
+                                            struct slice topic);
+/* Accepts NULL. */
+void subscription_delete(struct machine *machine, struct subscription_row *row);
+/* Call after each change of a row. */
+void subscription_touch(struct machine *machine, struct subscription_row *row);
+/* Gives the row at least `count` ranges. Returns false if all rows together have too many. */
+bool subscription_grow(struct machine *machine, struct subscription_row *row, uint32_t count);
+
+void subscriptions_delete_topic(struct machine *machine, struct topic *topic);
+void subscriptions_delete_group(struct machine *machine, struct slice group);
+enum status subscription_load(struct machine *machine, struct slice key, struct slice value);
+void subscriptions_checkpoint(struct machine *machine, struct kv_batch *batch);
+uint64_t subscriptions_hash(const struct machine *machine);
+void subscriptions_close(struct machine *machine);
+
+/* --- subscriptions.c ---------------------------------------------------------------------- */
+
+/* Call when the feature level has reached 8. */
+void subscriptions_begin(struct machine *machine);
+/* Begins the subscriptions of the groups that read a new topic in other broker groups. */
+void subscriptions_topic_grown(struct machine *machine, struct topic *topic);
+
+struct offset_change {
+    int64_t former; /* -1: it had no offset. */
+    int64_t offset; /* For a first pop, that of the first delivery. */
+    bool by_reset;
+};
+
+/* Call after a group's offset in the queue has been written. */
+void subscription_follow(struct machine *machine, struct slice group, const struct queue *queue,
+                         struct offset_change change);
+
+/* Keeps these messages' deletion for the group's return. */
+void subscription_note_missed(struct machine *machine, struct subscription_row *row,
+                              struct eviction eviction, uint64_t count);
+/* Accepts NULL. */
+void subscription_mute(struct machine *machine, struct subscription_row *row);
+
+#endif

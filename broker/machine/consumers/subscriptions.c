@@ -1,0 +1,228 @@
+/* The life of a subscription (subscriptions.h): it begins, is served, lapses, and ends. */
+#include "broker/machine/consumers/offset_row.h"
+#include "broker/machine/consumers/reader_items.h"
+#include "broker/machine/consumers/readers.h"
+#include "broker/machine/runs/queue_history.h"
+#include "broker/machine/state/feature.h"
+#include "broker/machine/state/item_store.h"
+#include "common/base/min_max.h"
+#include "common/remoting/attributes/group_attributes.h"
+#include "common/remoting/names.h"
+
+uint64_t subscription_served_ms(const struct subscription_row *row)
+{
+    return row == NULL ? 0 : u64_max(row->served_ms, row->seen_ms);
+}
+
+int64_t subscription_start(const struct subscription_row *row, int32_t queue_id)
+{
+    return row == NULL || (uint32_t)queue_id >= row->queue_count ? NO_START
+                                                                 : row->queues[queue_id].start;
+}
+
+int64_t subscription_end(const struct subscription_row *row, int32_t queue_id)
+{
+    if (row == NULL || !row->lapsed) {
+        return INT64_MAX;
+    }
+    return (uint32_t)queue_id < row->queue_count ? row->queues[queue_id].end : 0;
+}
+
+bool group_is_untracked(const struct machine *machine, struct slice name)
+{
+    if (!machine_has(machine, CAPABILITY_SUBSCRIPTIONS)) {
+        return false;
+    }
+    const struct group *group = machine_group_find(machine, name);
+    return slice_equals_text(name, GROUP_BENCH) || slice_starts_with(name, GROUP_BENCH "-") ||
+           (group != NULL && group_keeps_offsets_elsewhere(group->config.attributes));
+}
+
+/* --- Service and absence ------------------------------------------------------------------ */
+
+static void serve(struct machine *machine, struct subscription_row *row)
+{
+    row->served_ms = machine->meta.clock_ms;
+    row->lapsed = row->muted = false;
+    if (row->missed.count > 0) {
+        losses_record_missed(machine, &(struct work_owner){WORK_MESSAGES, row->group, row->topic},
+                             &row->missed);
+        row->missed = (struct missed){0};
+    }
+    subscription_touch(machine, row);
+}
+
+/* Returns false if there is no room for the ends. The group is then still owed everything. */
+static bool lapse(struct machine *machine, struct subscription_row *row, const struct topic *topic,
+                  int64_t (*end_of)(const struct queue *queue))
+{
+    if (!subscription_grow(machine, row, topic->queue_count)) {
+        return false;
+    }
+    for (uint32_t id = 0; id < row->queue_count; id++) {
+        row->queues[id].end = id < topic->queue_count ? end_of(&topic->queues[id]) : 0;
+    }
+    row->lapsed = true;
+    subscription_touch(machine, row);
+    return true;
+}
+
+void subscription_note_missed(struct machine *machine, struct subscription_row *row,
+                              struct eviction eviction, uint64_t count)
+{
+    struct missed *missed = &row->missed;
+    if (count == 0 || eviction.rule == NO_LOSS) {
+        return;
+    }
+    if (missed->count == 0) {
+        *missed = (struct missed){.eviction = eviction, .began_ms = machine->meta.clock_ms};
+    }
+    missed->count += count;
+    missed->eviction.first_ms = u64_min(missed->eviction.first_ms, eviction.first_ms);
+    missed->eviction.last_ms = u64_max(missed->eviction.last_ms, eviction.last_ms);
+    missed->ended_ms = machine->meta.clock_ms;
+    subscription_touch(machine, row);
+}
+
+void subscription_mute(struct machine *machine, struct subscription_row *row)
+{
+    if (row != NULL) {
+        row->muted = true;
+        subscription_touch(machine, row);
+    }
+}
+
+static void set_start(struct machine *machine, struct subscription_row *row, int32_t queue_id,
+                      int64_t start)
+{
+    if (subscription_grow(machine, row, (uint32_t)queue_id + 1)) {
+        row->queues[queue_id].start = start;
+    }
+}
+
+void subscription_follow(struct machine *machine, struct slice group, const struct queue *queue,
+                         struct offset_change change)
+{
+    struct slice topic = queue->topic->node.key;
+    struct subscription_row *row = subscription_begin(machine, group, topic);
+    if (row == NULL) {
+        return;
+    }
+    int64_t start = subscription_start(row, queue->id);
+    bool goes_back = change.former < 0 || change.offset < change.former;
+    // A handler resolves only the dead letters that it has taken, so its start must be known.
+    if (start == NO_START ? topic_is_dead_letter(topic) && (change.former < 0 || change.by_reset)
+                          : change.by_reset || (goes_back && change.offset < start)) {
+        set_start(machine, row, queue->id, change.offset);
+    }
+    serve(machine, row);
+}
+
+/* --- Beginning ---------------------------------------------------------------------------- */
+
+/* Whether retention has deleted messages that the group had not read. */
+static bool is_overtaken(const struct offset_row *offsets, const struct topic *topic)
+{
+    bool overtaken = false;
+    for (uint32_t id = 0; id < topic->queue_count; id++) {
+        int64_t offset = offsets == NULL ? 0 : offset_row_state(offsets, &topic->queues[id]).offset;
+        overtaken |= offset >= 0 && offset < topic->queues[id].offset_first;
+    }
+    return overtaken;
+}
+
+/* Apply cannot see consumers. If the group has any, they serve it again within seconds. */
+static void adopt(struct machine *machine, enum item_kind kind, struct slice key)
+{
+    struct slice group;
+    struct slice name;
+    (void)kind;
+    if (!key_offsets_parse(key, &group, &name) || subscription_find(machine, group, name) != NULL) {
+        return;
+    }
+    struct subscription_row *row = subscription_begin(machine, group, name);
+    const struct topic *topic = topic_find(machine, name);
+    // It stays owed what has been copied for it.
+    if (row != NULL && is_overtaken(offset_row_find(machine, group, name), topic) &&
+        lapse(machine, row, topic, queue_packed_end)) {
+        row->served_ms = 0;
+        row->muted = true;
+    }
+}
+
+void subscriptions_begin(struct machine *machine)
+{
+    items_visit_sorted(machine, &machine->offsets, ITEM_READER, adopt);
+    const struct item *item;
+    for (uint64_t after = 0; (item = machine_item_next(machine, ITEMS_SHARED, after)) != NULL;
+         after = item->sequence) {
+        if (item->present && item->node.key.data[0] == ITEM_READER) {
+            adopt(machine, ITEM_READER, item->node.key);
+        }
+    }
+}
+
+static void begin_reader(void *context, struct slice group, const struct topic *topic)
+{
+    subscription_begin(context, group, topic->node.key);
+}
+
+void subscriptions_topic_grown(struct machine *machine, struct topic *topic)
+{
+    machine_groups_of_topic(machine, topic->node.key, begin_reader, machine);
+}
+
+/* --- Operations --------------------------------------------------------------------------- */
+
+void apply_serve(struct machine *machine, const struct operation *operation,
+                 struct operation_result *result)
+{
+    const struct operation_serve *told = &operation->serve;
+    struct subscription_row *row = subscription_find(machine, told->group, told->topic);
+    const struct queue *queue = machine_queue_find(machine, told->topic, told->queue_id);
+    if (row == NULL) {
+        result->status = STATUS_NOT_FOUND;
+        return;
+    }
+    if (queue != NULL && told->start >= 0 && told->start <= queue->offset_next) {
+        int64_t start = subscription_start(row, queue->id);
+        int64_t offset =
+            offset_row_state(offset_row_find(machine, told->group, told->topic), queue).offset;
+        // A rise holds only if nothing, such as a reset, has moved the group back meanwhile.
+        if (told->start < start || i64_max(start, offset) >= told->from) {
+            set_start(machine, row, queue->id, told->start);
+        }
+    }
+    serve(machine, row);
+}
+
+static int64_t queue_end(const struct queue *queue)
+{
+    return queue->offset_next;
+}
+
+void apply_lapse(struct machine *machine, const struct operation *operation,
+                 struct operation_result *result)
+{
+    const struct operation_lapse *told = &operation->lapse;
+    struct subscription_row *row = subscription_find(machine, told->group, told->topic);
+    if (row == NULL || row->lapsed || row->served_ms != told->served_ms) {
+        result->status = STATUS_STALE;
+    } else if (!lapse(machine, row, topic_find(machine, told->topic), queue_end)) {
+        result->status = STATUS_LIMIT;
+    }
+}
+
+void apply_unsubscribe(struct machine *machine, const struct operation *operation,
+                       struct operation_result *result)
+{
+    const struct operation_unsubscribe *told = &operation->unsubscribe;
+    struct subscription_row *row = subscription_find(machine, told->group, told->topic);
+    result->status = row == NULL ? STATUS_NOT_FOUND : STATUS_OK;
+    if (row != NULL) {
+        popped_delete_pair(machine, told->group, told->topic);
+        offsets_delete_pair(machine, told->group, told->topic);
+        reader_forget(machine, told->group, told->topic);
+        subscription_delete(machine, row);
+    }
+}
