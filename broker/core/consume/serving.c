@@ -91,8 +91,9 @@ static bool attempt_search(struct broker *broker, void *context)
     if (store_missed(broker)) {
         return false;
     }
-    struct queue_progress *seen =
-        start > search->front ? traffic_progress(&broker->traffic, group, queue) : NULL;
+    struct queue_progress *seen = queue != NULL && start > search->front
+                                      ? traffic_progress(&broker->traffic, group, queue)
+                                      : NULL;
     if (seen != NULL && seen->began == search->seen.began) { // No consumer has gone back since.
         seen->began = i64_max(seen->began, start);
         propose(broker, &(struct operation_serve){group, topic, queue->id, search->front, start});

@@ -41,11 +41,13 @@ def send_back(cluster, group, position, level):
 
 def finding(cluster, code, subject):
     return wait_for(f"{code} for {subject}", lambda: [
-        row for row in findings(cluster) if (row["code"], row["subject"]) == (code, subject)], 90)[0]
+        row for row in findings(cluster) if row["code"] == code and row["subject"] == subject],
+        90)[0]
 
 
 def readers(cluster, topic):
-    return {group for row in shown(cluster, f"topic describe {topic}") for group in row["consumers"]}
+    rows = shown(cluster, f"topic describe {topic}")
+    return {group for row in rows for group in row["consumers"]}
 
 
 def test_ending_one_subscription_changes_nothing_else(cluster):
@@ -63,7 +65,7 @@ def test_ending_one_subscription_changes_nothing_else(cluster):
         heartbeat(leader, "shop", "Mail")
         assert "stop it first" in cluster.cli("group", "unsubscribe", "shop", "Mail", expect=FAILED)
     assert shown(cluster, "group describe shop")["lag"] == 2
-    wait_for("the consumer's departure", lambda: not shown(cluster, "group describe shop")["members"])
+    wait_for("its departure", lambda: not shown(cluster, "group describe shop")["members"])
     assert shown(cluster, "group unsubscribe shop Mail --dry-run")[0]["unread"] == 1
     assert shown(cluster, "group unsubscribe shop Mail")[0]["result"] == "ended"
     wait_for("its end in every broker group", lambda: not readers(cluster, "Mail"))
@@ -91,10 +93,10 @@ def test_the_latest_absence_comes_first_and_idle_groups_go_with_one_command(star
         cluster.wait_metric("raftmq_group_unfinished_lost", 54, group="(other)")
 
         assert shown(cluster, "group prune --idle 1h --yes") == []
-        assert [row["group"] for row in shown(cluster, "group prune --idle 1ms --dry-run")] == sorted(
-            forgotten)
-        cluster.cli("group", "prune", "--idle", "1ms", expect=USAGE)
-        assert {row["result"] for row in shown(cluster, "group prune --idle 1ms --yes")} == {"deleted"}
+        prune = "group prune --idle 1ms"
+        assert [row["group"] for row in shown(cluster, f"{prune} --dry-run")] == sorted(forgotten)
+        cluster.cli(*prune.split(), expect=USAGE)
+        assert {row["result"] for row in shown(cluster, f"{prune} --yes")} == {"deleted"}
     assert {row["group"] for row in shown(cluster, "group list")} == {"payments", "unused"}
     assert [row["group"] for row in shown(cluster, "loss list")] == ["payments"]
     topics = {row["topic"] for row in shown(cluster, "topic list --all")}
