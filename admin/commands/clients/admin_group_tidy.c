@@ -148,6 +148,7 @@ static enum cli_exit run_other(struct cli *cli, const char *const *words, json_t
     size_t size = 0;
     struct cli inner = cli_quiet(cli);
     inner.json = true;
+    inner.denial = cli->denial;
     inner.results = json_array();
     inner.err = open_memstream(&messages, &size);
     ASSERT(inner.err != NULL);
@@ -176,10 +177,13 @@ static bool is_idle(const json_t *group, int64_t cutoff_ms)
 /* Appends a row for each idle group. */
 static enum cli_exit find_idle(struct cli *cli, int64_t cutoff_ms, json_t *rows)
 {
-    json_t *groups;
+    json_t *groups = NULL;
     struct cli current = *cli;
     current.output_release = 0;
-    enum cli_exit code = run_other(&current, (const char *[]){"group", "list", NULL}, &groups);
+    // A user without Get on the cluster would get a part of the groups, and no error.
+    enum cli_exit code = run_other(cli, (const char *[]){"loss", "list", NULL}, NULL);
+    code = code == CLI_OK ? run_other(&current, (const char *[]){"group", "list", NULL}, &groups)
+                          : code;
     for (size_t i = 0; code == CLI_OK && i < json_array_size(groups); i++) {
         const json_t *group = json_array_get(groups, i);
         if (json_object_get(group, "memberCount") != NULL &&

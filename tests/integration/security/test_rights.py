@@ -76,7 +76,7 @@ CALLS = {
     "topic resize": "New -q 9 --move-keys", "topic withdraw": "New -b broker-c -g 0 --move-keys",
     "topic expand": "New --move-keys", "topic delete": "New", "group delete": "New",
     "offset reset": "-g Gpop -T T --earliest", "txn recheck": "{half}", "txn commit": "{half}",
-    "group unsubscribe": "Gpop Absent", "group prune": "--idle 90d --yes",
+    "group unsubscribe": "New Absent", "group prune": "--idle 90d --yes",
     "offset skip": "-g Gpop T/broker-a/0@999999",
     "txn rollback": "{other_half}", "txn forget": "broker-z",
     "txn resolve": "rollback --yes", "txn resend": "{half}", "txn dismiss": "{half}",
