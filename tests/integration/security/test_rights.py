@@ -99,6 +99,7 @@ CALLS = {
 }
 # A healthy cluster has nothing for these to act on, so they end as they do for a super user.
 AS_FOR_ADMIN = {"backup delete", "backup rekey", "txn resend", "txn dismiss", "offset skip",
+                "group unsubscribe",
                 "message recall", "txn forget", "node add", "node promote", "node remove",
                 "node replace", "group unsafe-recover", "group accept-loss",
                 "broker-group unsafe-recover", "broker-group accept-loss", "cluster accept-revert",

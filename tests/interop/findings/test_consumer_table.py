@@ -116,6 +116,14 @@ class Table:
                 self.ways("behave", cell, cell.condition)
         for topic in TOPICS:
             self.ways("flow", topic, "tag", 500)
+        for cell in CELLS:
+            if cell.condition == "changed":
+                self.unsubscribe(cell)
+
+    def unsubscribe(self, cell):
+        """Ends the cell's first subscription, which is refused while it counts as served."""
+        wait_for(f"the end of {cell}'s subscription", lambda: "ended" in self.cluster.cli(
+            "group", "unsubscribe", str(cell), cell.condition, "--yes", expect=None), 60)
 
     def terms(self):
         return [self.cluster.status(1, broker)["term"] for broker in self.cluster.group_names]
