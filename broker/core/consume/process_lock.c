@@ -27,6 +27,9 @@ static void on_all_locked(struct broker *broker, struct several *several, enum s
 {
     struct lock_call *call = CONTAINER_OF(several, struct lock_call, several);
     broker->consume->leases.unlocks -= call->action == LOCK_RELEASE;
+    if (call->action == LOCK_TAKE) { // A lock that had lapsed could not be noted before.
+        lock_leases_note_channel(broker, &call->request, several->to.channel_id);
+    }
     if (status != STATUS_OK) {
         broker_reply_status(broker, &several->to, status, NULL);
     } else {

@@ -120,6 +120,20 @@ TEST(an_unlock_that_the_network_held_spares_a_lock_from_after_the_thaw)
     harness_disconnect(younger);
 }
 
+TEST(a_late_unlock_spares_a_lock_that_had_lapsed_and_was_taken_anew)
+{
+    harness->now_ms += 3600 * 1000;
+    harness_advance(harness, 2 * THAW_MS);
+    assert_false(is_locked());
+    harness->now_ms += FROZEN_MS;
+    harness_advance(harness, 2 * THAW_MS);
+    struct harness_pipe *younger = harness_connect(leader, 6000);
+    assert_int_equal(lock(younger), STATUS_OK);
+    unlock(at_leader, COMMAND_FLAG_ONEWAY);
+    assert_true(is_locked());
+    harness_disconnect(younger);
+}
+
 TEST(a_late_unlock_counts_after_a_renewal_on_its_own_connection)
 {
     harness->now_ms += FROZEN_MS;
@@ -250,6 +264,7 @@ int main(void)
         CASE(a_late_unlock_frees_nothing_and_a_fresh_one_does),
         CASE(a_late_unlock_spares_what_its_sender_has_locked_over_a_younger_connection),
         CASE(an_unlock_that_the_network_held_spares_a_lock_from_after_the_thaw),
+        CASE(a_late_unlock_spares_a_lock_that_had_lapsed_and_was_taken_anew),
         CASE(a_late_unlock_counts_after_a_renewal_on_its_own_connection),
         CASE(a_leader_takes_a_late_unlock_of_what_nobody_has_locked_since),
         CASE(a_late_lock_does_not_take_back_what_its_sender_has_released),
