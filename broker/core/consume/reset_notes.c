@@ -215,11 +215,10 @@ uint64_t reset_note_commit(struct broker *broker, const struct request *request,
     // A hung consumer has a new connection too once a node restarts, so its offset must tell,
     // unless that connection is a member's: a job that commits apart from its pulls uses another.
     bool may_hang = channel_consumes_in(channel, commit->group) != NULL ||
-                    commit->offset < reset->to ||
-                    (commit->offset == reset->from && commit->offset < state->end);
-    if (!doubted && !may_hang && !may_have_run_before(channel, reset)) {
-        return FOLLOWS_AS_NEWCOMER;
-    }
-    reset_guard_prolong(broker, commit);
-    return 0;
+                    (channels_group(&broker->channels, MEMBER_CONSUMER, commit->group) != NULL &&
+                     (commit->offset < reset->to ||
+                      (commit->offset == reset->from && commit->offset < state->end)));
+    bool is_newcomer = !doubted && !may_hang && !may_have_run_before(channel, reset);
+    reset_guard_on_ignored(broker, commit, !is_newcomer);
+    return is_newcomer ? FOLLOWS_AS_NEWCOMER : 0;
 }

@@ -27,6 +27,7 @@ struct guard {
     uint64_t term;     /* In which `until_ms` was set. Only a leader sees every commit. */
     uint64_t until_ms; /* Monotonic. */
     enum { GUARD_UNATTENDED, GUARD_NEEDED, GUARD_ENDED } state;
+    bool tested; /* A commit has been ignored since the replay last advanced. */
 };
 
 static uint64_t now_ms(const struct broker *broker)
@@ -80,6 +81,7 @@ static struct guard *take(struct broker *broker, const struct offset_commit *at,
     }
     if (guard->index != index ||
         (guard->state != GUARD_ENDED && guard->term != broker->state.term)) {
+        guard->tested = guard->tested && guard->index == index;
         guard->index = index;
         prolong(broker, guard);
     }
@@ -130,7 +132,9 @@ bool reset_is_guarded(struct broker *broker, const struct offset_commit *at,
     if (state->held && guard->state == GUARD_NEEDED) {
         prolong(broker, guard);
     }
-    if (broker_leads(broker) && now_ms(broker) >= guard->until_ms) {
+    // Silence proves nothing while a replay is unfinished: a frozen member may return at any time.
+    bool is_timed = guard->tested || reset->from <= reset->to;
+    if (broker_leads(broker) && is_timed && now_ms(broker) >= guard->until_ms) {
         reset_guard_end(broker, at, reset->index);
     }
     return guard->state != GUARD_ENDED;
@@ -147,8 +151,18 @@ void reset_guard_prolong(struct broker *broker, const struct offset_commit *at)
 void reset_guard_on_followed(struct broker *broker, const struct offset_commit *at,
                              const struct offset_state *state)
 {
-    if (at->offset > state->offset && at->offset < state->reset.from) {
-        reset_guard_prolong(broker, at);
+    struct guard *guard = find(broker, at);
+    if (guard != NULL && at->offset > state->offset && at->offset < state->reset.from) {
+        guard->tested = false;
+    }
+}
+
+void reset_guard_on_ignored(struct broker *broker, const struct offset_commit *at, bool may_hang)
+{
+    struct guard *guard = find(broker, at);
+    if (guard != NULL && guard->state != GUARD_ENDED && (may_hang || !guard->tested)) {
+        guard->tested = true;
+        prolong(broker, guard);
     }
 }
 
@@ -162,8 +176,8 @@ void reset_guard_on_forwarded(struct broker *broker, const struct operation_comm
     if (!reset_is_guarded(broker, at, &state)) {
         return;
     }
-    if (told->follows == 0 && !offset_agrees(&state, at->offset)) {
-        reset_guard_prolong(broker, at);
+    if (told->follows < state.reset.index && !offset_agrees(&state, at->offset)) {
+        reset_guard_on_ignored(broker, at, told->follows != FOLLOWS_AS_NEWCOMER);
     }
     reset_guard_on_followed(broker, at, &state);
 }

@@ -2,9 +2,10 @@
  * (decision 0031).
  *
  * The guard ends once a consumer that chooses its own position reads beyond the reset, or when none
- * of those consumers has tried to undo the reset, and no replay has advanced, for a while: two
- * minutes, or 35 s if the group had no members. From feature level 8 on, the log tells the other
- * replicas. What a replica knows by itself is bounded, and a guard that it forgets ends again.
+ * of those consumers has tried to undo the reset for a while: two minutes, or 35 s if the group had
+ * no members. During a replay, that time begins only with an ignored commit. From feature level 8
+ * on, the log tells the other replicas. What a replica knows by itself is bounded, and a guard that
+ * it forgets ends again.
  *
  * `at` names a consumer group and a queue or LMQ; its offset is not read. Loop thread only. */
 #ifndef BROKER_CORE_REPLICATION_RESET_GUARD_H
@@ -37,6 +38,10 @@ void reset_guard_prolong(struct broker *broker, const struct offset_commit *at);
  */
 void reset_guard_on_followed(struct broker *broker, const struct offset_commit *at,
                              const struct offset_state *state);
+
+/* Call for a commit that does not count. `may_hang`: its sender may have been running at the reset.
+ */
+void reset_guard_on_ignored(struct broker *broker, const struct offset_commit *at, bool may_hang);
 
 /* Ends the guard of the reset with this index, unless another reset has replaced it. */
 void reset_guard_end(struct broker *broker, const struct offset_commit *at, uint64_t index);

@@ -592,6 +592,7 @@ static void replay_in_a_short_run(int until)
 STORY(a_push_consumer_with_short_runs_gets_past_a_replay)
 {
     replay_in_a_short_run(MESSAGES);
+    tell(consumer(NULL), MESSAGES); // It might be a frozen member's.
     harness_advance(harness, QUIET_MS + PERIOD_MS);
     tell(consumer(NULL), MESSAGES); // At a follower, this one only makes the leader end the guard.
     harness_advance(harness, PERIOD_MS);
@@ -631,6 +632,40 @@ STORY(a_guard_lasts_while_a_long_replay_goes_on)
     }
     tell(consumer(PUSH), MESSAGES);
     assert_int_equal(stored(), offset);
+}
+
+STORY(a_guard_outlasts_a_pause_of_its_replay)
+{
+    (void)begin_a_replay_without(consumer(PUSH));
+    harness_advance(harness, QUIET_MS / 2);
+    (void)consumer(PUSH);
+    harness_advance(harness, (QUIET_MS / 2) + PERIOD_MS);
+    tell(consumer(PUSH), MESSAGES);
+    assert_int_equal(stored(), 21);
+}
+
+STORY(a_member_that_had_left_at_the_reset_ends_no_replay)
+{
+    commit(consumer(PUSH), MESSAGES);
+    hang_up();
+    reset(20);
+    harness_advance(harness, QUIET_MS / 2);
+    struct harness_pipe *other = consumer(PUSH);
+    fetch(other, 20, 60, 20);
+    commit(other, 21);
+    tell(consumer(PUSH), MESSAGES);
+    assert_int_equal(stored(), 21);
+}
+
+STORY(one_way_commits_of_no_member_count_in_the_end)
+{
+    (void)begin_a_replay_without(consumer(PUSH));
+    for (int ms = 0; ms < QUIET_MS + (4 * PERIOD_MS); ms += PERIOD_MS) {
+        hang_up();
+        tell(consumer(NULL), 5);
+        harness_advance(harness, PERIOD_MS);
+    }
+    assert_int_equal(stored(), 5);
 }
 
 STORY(a_member_that_reconnects_and_never_pulls_ends_no_replay)
@@ -880,6 +915,9 @@ int main(void)
         EVERYWHERE(a_push_consumer_with_short_runs_gets_past_a_replay),
         EVERYWHERE(a_consumer_that_had_caught_up_returns_during_a_replay),
         EVERYWHERE(a_guard_lasts_while_a_long_replay_goes_on),
+        EVERYWHERE(a_guard_outlasts_a_pause_of_its_replay),
+        EVERYWHERE(a_member_that_had_left_at_the_reset_ends_no_replay),
+        EVERYWHERE(one_way_commits_of_no_member_count_in_the_end),
         EVERYWHERE(a_member_that_reconnects_and_never_pulls_ends_no_replay),
         EVERYWHERE(a_commit_before_any_heartbeat_ends_no_replay),
         EVERYWHERE(a_hung_consumer_that_reconnects_undoes_no_skip),
