@@ -12,7 +12,6 @@
 #include <string.h>
 
 struct tidy_options {
-    const char *broker;
     const char *idle;
     bool dead_letters;
     bool yes;
@@ -93,7 +92,7 @@ static enum cli_exit run_unsubscribe(struct cli *cli, const void *opaque, char *
         return cli_fail(cli, CLI_USAGE, "invalid name; use the characters A-Z a-z 0-9 _ - %% |");
     }
     struct fan_out fan;
-    fan_open(cli, &fan, options->broker);
+    fan_open(cli, &fan, NULL);
     // Rehearse first, so that a consumer at one broker group leaves the others unchanged too.
     bool dry_run = cli->dry_run;
     cli->dry_run = true;
@@ -314,8 +313,6 @@ static enum cli_exit run_prune(struct cli *cli, const void *opaque, char **argum
     }
 
 static const struct cli_flag unsubscribe_flags[] = {
-    {'b', "broker", CLI_TEXT, "BROKER", "only this broker group",
-     offsetof(struct tidy_options, broker), 0, 0},
     YES_FLAG,
     {0},
 };

@@ -276,7 +276,11 @@ void apply_loss_dismiss(struct machine *machine, const struct operation *operati
     {
         struct loss *loss = CONTAINER_OF(node, struct loss, node);
         if (loss_is_dismissed_by(loss, &operation->loss_dismiss)) {
-            subscription_mute(machine, work_subscription(machine, &loss->owner));
+            // The operator knows only of the absence that the record is about.
+            struct subscription_row *row = work_subscription(machine, &loss->owner);
+            if (row != NULL && row->served_ms < loss->deleted_ms) {
+                subscription_mute(machine, row);
+            }
             kv_batch_delete(machine->deletes, node->key);
             table->counts[loss->owner.kind]--;
             result->discarded++;

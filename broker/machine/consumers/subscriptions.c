@@ -86,10 +86,8 @@ void subscription_note_missed(struct machine *machine, struct subscription_row *
 
 void subscription_mute(struct machine *machine, struct subscription_row *row)
 {
-    if (row != NULL) {
-        row->muted = true;
-        subscription_touch(machine, row);
-    }
+    row->muted = true;
+    subscription_touch(machine, row);
 }
 
 static void set_start(struct machine *machine, struct subscription_row *row, int32_t queue_id,
@@ -142,8 +140,11 @@ static void adopt(struct machine *machine, enum item_kind kind, struct slice key
     }
     struct subscription_row *row = subscription_begin(machine, group, name);
     const struct topic *topic = topic_find(machine, name);
-    // It stays owed what has been copied for it.
-    if (row != NULL && is_overtaken(offset_row_find(machine, group, name), topic) &&
+    // It stays owed what has been copied for it. A pull consumer with a filter looks overtaken too,
+    // but has worked since.
+    if (row != NULL &&
+        group_last_used_ms(machine, group) <= machine_deleted_until_ms(machine, topic) &&
+        is_overtaken(offset_row_find(machine, group, name), topic) &&
         lapse(machine, row, topic, queue_packed_end)) {
         row->served_ms = 0;
         row->muted = true;

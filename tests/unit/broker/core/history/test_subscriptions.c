@@ -266,6 +266,38 @@ TEST(a_group_that_was_overtaken_before_the_upgrade_raises_no_alarm)
     assert_true(reports("\"examples\":[\"Forgotten\"]"));
 }
 
+TEST(an_overtaken_group_that_still_works_stays_owed_at_the_upgrade)
+{
+    harness_raise_level_to(scene.harness, 7);
+    scene_topic("T", "");
+    commit("G", "T", "0");
+    commit("Forgotten", "T", "0");
+    scene_send("T", "", "dropped by its filter");
+    age(HOUR_MS);
+    scene_grow(3);
+    age(HOUR_MS);
+    commit_in("G", "T", "1", "0");
+    scene.leader->settings.spare_ms = 30 * DAY_MS;
+    scene_send("T", "", "payment");
+    harness_raise_level(scene.harness);
+    assert_int_equal(owed(), 1);
+    assert_true(reports("\"examples\":[\"Forgotten\"]"));
+}
+
+TEST(dismissing_an_earlier_loss_silences_no_later_absence)
+{
+    scene.leader->settings.spare_ms = 0;
+    commit("G", "T", "0");
+    scene_send("T", "", "one");
+    scene_grow(3);
+    scene_advance(PAUSE_MS);
+    commit("G", "T", "1");
+    dismiss();
+    scene_send("T", "", "two");
+    scene_grow(3);
+    assert_int_equal(lost("G"), 1);
+}
+
 TEST(copies_do_not_shorten_a_neighbours_retention)
 {
     static const char body[1000000];
@@ -456,6 +488,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             a_group_that_was_overtaken_before_the_upgrade_raises_no_alarm, scene_open_unraised,
             close_all),
+        cmocka_unit_test_setup_teardown(
+            an_overtaken_group_that_still_works_stays_owed_at_the_upgrade, scene_open_unraised,
+            close_all),
+        CASE(dismissing_an_earlier_loss_silences_no_later_absence),
         CASE(copies_do_not_shorten_a_neighbours_retention),
         CASE(a_queue_without_an_offset_begins_at_the_first_owed_message),
         CASE(what_is_older_than_a_pull_consumer_is_not_owed),
