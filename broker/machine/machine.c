@@ -205,6 +205,9 @@ void machine_apply(struct machine *machine, uint64_t index, uint64_t position, s
             operation->commit.deadline_ms = 0; // Later commits may have overtaken a repeat.
         }
         operation_apply(machine, operation, numbered ? &next->serial : NULL, &result);
+        machine->subscriptions.is_signed &=
+            status == STATUS_OK &&
+            (operation->type == OPERATION_SIGN || operation->type == OPERATION_SERIAL);
         if (machine->events.on_result != NULL) {
             machine->events.on_result(machine->events.context, ordinal, operation, &result);
         }

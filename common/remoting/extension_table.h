@@ -279,6 +279,14 @@
         "`group`, `topic`",                                                                        \
         "[Ends that subscription](subscriptions.md), unless a consumer reads the topic. A "        \
         "rehearsal returns `unread`")                                                              \
+    SERVED(TRAIL, 7266, LEADER, ACL_GET | ACL_SUB, TOPIC_GROUP, NOTHING, 0, process_trail,         \
+        "`consumerGroup`, `topic`, optional `queueId` and `offset`",                               \
+        "Returns the group's `filters`, and for its `queues` the offsets and the `gaps` that it "  \
+        "has [passed without consuming](fates.md). With `offset`, also that message's "            \
+        "`deliveries`. In the group's own dead-letter topic, the gaps are discarded letters")      \
+    SERVED(DISCARD_LETTERS, 7267, LEADER, ACL_SUB | ACL_UPDATE, GROUP, MESSAGES, 0,                \
+        process_discard_letters, "`consumerGroup`, `queueId`, `from`, `to`",                       \
+        "Discards the dead letters from offset `from` to before `to`, and records the user")       \
     SERVED(SUMMARY, 7280, LEADER, ACL_GET | ACL_LIST, STORED, NOTHING, 0, process_summary,         \
         "`table` (topics, groups or lags), optional `raftmqPage`",                                 \
         "Returns one page of `rows`, and in `next` the `raftmqPage` of the following one. "        \

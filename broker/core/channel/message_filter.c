@@ -1,5 +1,7 @@
 #include "broker/core/channel/message_filter.h"
 
+#include "broker/machine/consumers/trails.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -47,7 +49,10 @@ enum status message_filter_new(struct message_filters *filters, struct slice typ
                                struct slice expression, struct message_filter **filter,
                                struct sql_trouble *trouble)
 {
-    struct message_filter *made = mem_zalloc(sizeof *made);
+    struct slice text = expression.size == 0 ? slice_text("*") : expression;
+    size_t size = text.size <= FILTER_TEXT_MAX ? text.size : 0;
+    struct message_filter *made = mem_zalloc(sizeof *made + size + 1);
+    memcpy(made->expression, text.data, size);
     made->filters = filters;
     made->holders = 1;
     enum status status = compile(made, type, expression, trouble);

@@ -25,6 +25,7 @@ struct message_filter {
     size_t holders;
     struct tag_filter tags; /* Lets all through if there is an SQL92 filter. */
     struct sql_filter *sql; /* NULL: by tags. Owned. */
+    char expression[];      /* Empty if it is longer than FILTER_TEXT_MAX. */
 };
 
 /* Is an expression of this type about tags? So it is if there is none. */

@@ -254,6 +254,10 @@ static enum status serve(struct broker *broker, struct request *request, enum po
     if (purpose != POP_TO_SHOW) {
         serving_note(broker, header->group, header->topic);
     }
+    const struct queue *any = machine_queue_find(broker->machine, header->topic, 0);
+    if (purpose == POP_TO_TAKE && any != NULL) {
+        serving_note_fetch(broker, header->group, any, pop.filter, -1);
+    }
     pop_watch_admit(broker, request->command, header->poll_ms, &pop);
     pops_serve(&broker->consume->pops, &pop);
     return STATUS_PENDING;

@@ -6,6 +6,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/reset_notice.h"
+#include "broker/core/consume/serving.h"
 #include "broker/core/metadata/topic_attributes.h"
 #include "broker/core/replication/several.h"
 #include "common/remoting/attributes/group_attributes.h"
@@ -133,7 +134,8 @@ static void on_all_reset(struct broker *broker, struct several *several, enum st
     free(call);
 }
 
-static void propose(struct broker *broker, struct reset_call *call, struct slice group)
+static void propose(struct broker *broker, const struct request *request, struct reset_call *call,
+                    struct slice group)
 {
     struct operation_offsets *offsets = mem_alloc(sizeof *offsets);
     enum status status = STATUS_OK;
@@ -155,6 +157,7 @@ static void propose(struct broker *broker, struct reset_call *call, struct slice
                 .reset = true,
             };
         }
+        serving_sign(broker, request, entry);
         entry_put_offsets(entry, offsets);
         const struct waiter waiter = several_waiter(&call->several);
         proposer_add(&broker->proposer, &waiter);
@@ -202,6 +205,6 @@ enum status process_reset_offset(struct broker *broker, struct request *request)
         return status;
     }
     progress_log_row(broker, header.group, header.topic); // Apply must know where the group was.
-    propose(broker, call, header.group);
+    propose(broker, request, call, header.group);
     return STATUS_PENDING;
 }

@@ -6,6 +6,7 @@
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/reset_notice.h"
+#include "broker/core/consume/serving.h"
 #include "broker/core/stats/first_match.h"
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/pops.h"
@@ -196,6 +197,7 @@ enum status process_skip_message(struct broker *broker, struct request *request)
     }
     struct skip *kept = mem_alloc(sizeof *kept);
     *kept = skip;
+    serving_sign(broker, request, entry);
     put_operation(entry, &skip);
     proposer_add(&broker->proposer,
                  &(struct waiter){.done = on_skipped, .context = kept, .to = request->to});

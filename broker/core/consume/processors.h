@@ -33,6 +33,9 @@ enum status process_reset_offset(struct broker *broker, struct request *request)
 /* process_skip.c: RAFTMQ_SKIP_MESSAGE */
 enum status process_skip_message(struct broker *broker, struct request *request);
 enum status process_unsubscribe(struct broker *broker, struct request *request);
+/* process_trail.c */
+enum status process_trail(struct broker *broker, struct request *request);
+enum status process_discard_letters(struct broker *broker, struct request *request);
 /* process_lock.c: LOCK_BATCH_MQ, UNLOCK_BATCH_MQ */
 enum status process_lock_queues(struct broker *broker, struct request *request);
 enum status process_unlock_queues(struct broker *broker, struct request *request);

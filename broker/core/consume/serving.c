@@ -5,8 +5,10 @@
 #include "broker/core/consume/queue_start.h"
 #include "broker/core/stats/first_match.h"
 #include "broker/machine/consumers/subscriptions.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
+#include "common/remoting/names.h"
 
 enum { PAUSE_MS = 5000 /* Between two like proposals. */, OPERATION_SIZE_ABOUT = 64 };
 
@@ -51,6 +53,39 @@ static struct subscription_row *note(struct broker *broker, struct slice group, 
 void serving_note(struct broker *broker, struct slice group, struct slice topic)
 {
     (void)note(broker, group, topic);
+}
+
+void serving_note_fetch(struct broker *broker, struct slice group, const struct queue *queue,
+                        const struct message_filter *filter, int64_t start)
+{
+    struct slice topic = queue->topic->node.key;
+    const struct subscription_row *row = trail_row_find(broker->machine, group, topic);
+    struct operation_fetch fetch = {
+        group, topic, queue->id, start, filter->sql != NULL, slice_text(filter->expression)};
+    if ((trail_has_filter(row, fetch.sql, fetch.expression) &&
+         (start < 0 || start == trail_reached(row, queue->id))) ||
+        !machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS) || group_is_system(group)) {
+        return;
+    }
+    const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
+    struct buf *entry;
+    if ((members == NULL || members->message_model != MODEL_BROADCASTING) &&
+        take_turn(broker, &traffic_progress(&broker->traffic, group, queue)->fetch_proposed_ms) &&
+        proposer_begin(&broker->proposer,
+                       OPERATION_SIZE_ABOUT + group.size + topic.size + fetch.expression.size,
+                       &entry) == STATUS_OK) {
+        entry_put_fetch(entry, &fetch);
+        proposer_add(&broker->proposer, &(struct waiter){.rides = true});
+    }
+}
+
+void serving_sign(struct broker *broker, const struct request *request, struct buf *entry)
+{
+    if (machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS)) {
+        entry_put_sign(entry,
+                       &(struct operation_sign){name_slice(&request->channel->principal.user)});
+        proposer_add(&broker->proposer, &(struct waiter){0});
+    }
 }
 
 /* What a pull has shown of the messages from `front` on. It holds the filter. */
@@ -113,6 +148,7 @@ void serving_note_pull(struct broker *broker, const struct pull *pull, int64_t o
         seen->began = seen->unmatched_from = pull->offset;
         seen->unbroken = true;
     }
+    serving_note_fetch(broker, group, queue, pull->filter, offset < 0 ? seen->began : -1);
     if (row == NULL || pull->offset < offset || pull->offset > queue->offset_next) {
         return;
     }

@@ -12,4 +12,13 @@ void serving_note(struct broker *broker, struct slice group, struct slice topic)
 /* The same for a pull that has passed its checks. `offset` is the group's logged one, or -1. */
 void serving_note_pull(struct broker *broker, const struct pull *pull, int64_t offset);
 
+/* Keeps the group's trail up to date with this filter, and with the offset at which a group that
+ * has none began to read; `start` is otherwise -1. May propose an operation. */
+void serving_note_fetch(struct broker *broker, struct slice group, const struct queue *queue,
+                        const struct message_filter *filter, int64_t start);
+
+/* Says that the request's user is the author of the operation that the caller adds next to `entry`,
+ * which is from proposer_begin(). */
+void serving_sign(struct broker *broker, const struct request *request, struct buf *entry);
+
 #endif

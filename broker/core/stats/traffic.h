@@ -51,6 +51,7 @@ struct queue_progress {
     int64_t began;
     int64_t unmatched_from;
     uint64_t start_proposed_ms;
+    uint64_t fetch_proposed_ms;
     /* Queue 0 keeps these two for the whole topic. */
     enum attendance attendance;
     uint64_t sent_back; /* Messages that were sent back, and are not yet committed. */

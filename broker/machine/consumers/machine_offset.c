@@ -126,8 +126,9 @@ static enum status commit_apply(struct machine *machine, const struct operation 
         offset_row_lower_soft(row, commit->queue_id, 0);
     }
     row_put(machine, row, commit->queue_id, &state);
-    subscription_follow(machine, commit->group, queue,
-                        (struct offset_change){former, state.offset, commit->reset});
+    const struct offset_change change = {former, state.offset, commit->reset};
+    subscription_follow(machine, commit->group, queue, change);
+    trail_follow(machine, commit->group, queue, change);
     if (!commit->reset && state.offset > former && machine->events.on_committed != NULL) {
         machine->events.on_committed(machine->events.context, commit->group, queue, former,
                                      state.offset);
@@ -189,6 +190,7 @@ enum status offset_move(struct machine *machine, struct slice group, struct topi
     offset_follow(&state, offset, machine->entry_index);
     row_put(machine, row, queue_id, &state);
     subscription_follow(machine, group, &topic->queues[queue_id], change);
+    trail_follow(machine, group, &topic->queues[queue_id], change);
     return STATUS_OK;
 }
 

@@ -154,6 +154,10 @@ void apply_pop(struct machine *machine, const struct operation *operation,
     result->status = is_to_pull(machine, operation) ? STATUS_NO_PERMISSION
                                                     : pop_check(machine, pop, topic, &again);
     if (result->status == STATUS_OK && pop->next != pop->from) {
+        if (pop->from == POP_FROM_NOWHERE) {
+            trail_note_start(machine, pop->group, &topic->queues[pop->queue_id],
+                             pop->count > 0 ? pop->offsets[0] : pop->next);
+        }
         result->status = offset_move(machine, pop->group, topic, pop->queue_id, pop->next);
     }
     if (result->status != STATUS_OK) {
@@ -225,6 +229,11 @@ void apply_ack(struct machine *machine, const struct operation *operation,
             popped_find_any(machine, pop_place_find(machine, ack->group, ack->topic),
                             delivery->queue_id, delivery->offset, &copy);
         if (is_last_delivery(popped, delivery)) {
+            if (machine->subscriptions.is_signed) { // An operator's skip.
+                trail_note_dropped(machine, ack->group,
+                                   &popped->place->owner->queues[popped->queue_id], GAP_GIVEN_UP,
+                                   popped->offset, popped->offset + 1);
+            }
             popped_remove(machine, popped);
             result->status = STATUS_OK;
             finished++;

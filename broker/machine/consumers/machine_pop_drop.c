@@ -1,6 +1,10 @@
 /* Drops unacknowledged pops because of retention, an offset reset, a consumer group's return to
  * pulling, or the deletion of a topic or consumer group. */
+#include "broker/machine/consumers/offset_row.h"
 #include "broker/machine/consumers/pop_spill.h"
+#include "common/base/scoped.h"
+
+#include <stdlib.h>
 
 /* Drops one queue's deliveries with offsets below `below`. The caller holds `place`, which removing
  * its last delivery would otherwise free. */
@@ -51,10 +55,49 @@ void popped_cut(struct machine *machine, const struct queue *queue, int64_t offs
     }
 }
 
+static int offset_order(const void *left, const void *right)
+{
+    return (le64_get(left) > le64_get(right)) - (le64_get(left) < le64_get(right));
+}
+
+/* The deliveries before the group's new offset will not come again. Those that are paged cannot be
+ * listed here. They are noted in order, so that every replica gets the same trail. */
+static void note_given_up(struct machine *machine, const struct pop_place *place, int32_t queue_id)
+{
+    const struct pop_queue *pops = pop_queue_of(place, queue_id);
+    if (pops == NULL) {
+        return;
+    }
+    const struct queue *queue = &place->owner->queues[queue_id];
+    int64_t end =
+        offset_row_state(offset_row_find(machine, place->group, place->topic), queue).offset;
+    if (pops->spill != NULL && pops->spill->count > 0) {
+        trail_note_dropped(machine, place->group, queue, GAP_UNKNOWN, 0, end);
+        return;
+    }
+    SCOPED(buf_close) struct buf offsets = {0};
+    MAP_FOREACH(node, &pops->popped)
+    {
+        buf_put_le64(&offsets, (uint64_t)CONTAINER_OF(node, struct popped, node)->offset);
+    }
+    if (offsets.size > 0) {
+        qsort(offsets.data, offsets.size / 8, 8, offset_order);
+    }
+    for (size_t at = 0; at < offsets.size;) {
+        int64_t from = (int64_t)le64_get(offsets.data + at);
+        int64_t to = from;
+        for (; at < offsets.size && (int64_t)le64_get(offsets.data + at) == to; at += 8) {
+            to++;
+        }
+        trail_note_dropped(machine, place->group, queue, GAP_GIVEN_UP, from, to < end ? to : end);
+    }
+}
+
 void popped_reset(struct machine *machine, struct slice group, struct slice topic, int32_t queue_id)
 {
     struct pop_place *place = pop_place_find(machine, group, topic);
     if (place != NULL) {
+        note_given_up(machine, place, queue_id);
         drop_below(machine, place, queue_id, INT64_MAX);
     }
 }

@@ -2,6 +2,7 @@
 
 #include "broker/machine/consumers/offset_row.h"
 #include "broker/machine/consumers/pop_spill.h"
+#include "broker/machine/consumers/trails.h"
 #include "common/base/min_max.h"
 #include "common/remoting/names.h"
 
@@ -61,5 +62,11 @@ struct group_work letters_work(const struct machine *machine, const struct topic
 uint64_t unresolved_letters(const struct machine *machine, const struct topic *topic)
 {
     const struct group_work letters = letters_work(machine, topic);
-    return group_work_lag(&letters, topic, topic->queue_count);
+    uint64_t count = 0;
+    for (uint32_t id = 0; id < topic->queue_count; id++) {
+        const struct queue_work work = queue_work_of(&letters, &topic->queues[id]);
+        count += work.unread -
+                 u64_min(work.unread, letters_discarded(machine, &topic->queues[id], work.next));
+    }
+    return count;
 }

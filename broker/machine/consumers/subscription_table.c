@@ -1,9 +1,14 @@
 /* The table of subscriptions. A row's key is KEY_SUBSCRIPTION, the group, a NUL and the topic. Its
  * value is a list of u64:
  *
- *   served time, flags (1 lapsed, 2 muted),
+ *   served time, flags (1 lapsed, 2 muted, 4 begun),
  *   of the missed messages: count, rule, first and last store time, first and last deletion,
- *   for each queue up to the last that has either: start, end
+ *   the time of forgotten filters, and the numbers of queues, gaps and filters,
+ *   for each queue: start, end, reached
+ *   for each gap: queue, kind, from, to, time, user
+ *   for each filter: whether it is SQL92, until, expression
+ *
+ * A text is its size as a u64, and then its bytes.
  */
 #include "broker/machine/consumers/subscription_table.h"
 
@@ -15,7 +20,8 @@
 
 #include <stdlib.h>
 
-enum { HEAD_SIZE = 64, RANGE_SIZE = 16, FLAG_LAPSED = 1, FLAG_MUTED = 2 };
+enum { HEAD_SIZE = 96, RANGE_SIZE = 24, GAP_SIZE_ABOUT = 56 };
+enum { FLAG_LAPSED = 1, FLAG_MUTED = 2, FLAG_BEGUN = 4 };
 
 static struct key key_of(struct slice group, struct slice topic)
 {
@@ -24,8 +30,8 @@ static struct key key_of(struct slice group, struct slice topic)
     return key;
 }
 
-struct subscription_row *subscription_find(const struct machine *machine, struct slice group,
-                                           struct slice topic)
+struct subscription_row *trail_row_find(const struct machine *machine, struct slice group,
+                                        struct slice topic)
 {
     if (group.size > NAME_MAX_SIZE || topic.size > NAME_MAX_SIZE) {
         return NULL;
@@ -33,6 +39,13 @@ struct subscription_row *subscription_find(const struct machine *machine, struct
     const struct key key = key_of(group, topic);
     struct map_node *node = map_find(&machine->subscriptions.rows, key_slice(&key));
     return node == NULL ? NULL : CONTAINER_OF(node, struct subscription_row, node);
+}
+
+struct subscription_row *subscription_find(const struct machine *machine, struct slice group,
+                                           struct slice topic)
+{
+    struct subscription_row *row = trail_row_find(machine, group, topic);
+    return row != NULL && row->begun ? row : NULL;
 }
 
 const struct map *machine_subscriptions(const struct machine *machine)
@@ -52,14 +65,29 @@ static struct subscription_row *add(struct subscription_table *table, struct sli
     return row;
 }
 
+struct subscription_row *trail_row_begin(struct machine *machine, struct slice group,
+                                         struct slice topic, uint32_t count)
+{
+    struct subscription_table *table = &machine->subscriptions;
+    struct subscription_row *row = trail_row_find(machine, group, topic);
+    if (row == NULL && machine_has(machine, CAPABILITY_SUBSCRIPTIONS) &&
+        (!group_is_system(group) || slice_equals_text(group, GROUP_DEAD_LETTERS)) &&
+        topic_find(machine, topic) != NULL && table->range_count + count <= OFFSETS_TOTAL_MAX) {
+        const struct key key = key_of(group, topic);
+        row = add(table, key_slice(&key));
+        subscription_touch(machine, row);
+    }
+    return row != NULL && subscription_grow(machine, row, count) ? row : NULL;
+}
+
 struct subscription_row *subscription_begin(struct machine *machine, struct slice group,
                                             struct slice topic)
 {
-    struct subscription_row *row = subscription_find(machine, group, topic);
-    if (row == NULL && machine_has(machine, CAPABILITY_SUBSCRIPTIONS) && !group_is_system(group) &&
-        !slice_equals_text(group, GROUP_DEAD_LETTERS) && topic_find(machine, topic) != NULL) {
-        const struct key key = key_of(group, topic);
-        row = add(&machine->subscriptions, key_slice(&key));
+    struct subscription_row *row = slice_equals_text(group, GROUP_DEAD_LETTERS)
+                                       ? NULL
+                                       : trail_row_begin(machine, group, topic, 0);
+    if (row != NULL && !row->begun) {
+        row->begun = true;
         row->served_ms = machine->meta.clock_ms;
         subscription_touch(machine, row);
     }
@@ -70,7 +98,8 @@ void subscription_touch(struct machine *machine, struct subscription_row *row)
 {
     if (!list_linked(&row->dirty)) {
         list_append(&machine->subscriptions.dirty, &row->dirty);
-        machine->dirty_size += row->node.key.size + HEAD_SIZE + (row->queue_count * RANGE_SIZE);
+        machine->dirty_size += row->node.key.size + HEAD_SIZE + (row->queue_count * RANGE_SIZE) +
+                               (row->trail.gap_count * GAP_SIZE_ABOUT);
     }
 }
 
@@ -85,8 +114,9 @@ bool subscription_grow(struct machine *machine, struct subscription_row *row, ui
     }
     row->queues = mem_realloc(row->queues, count * sizeof *row->queues);
     for (; row->queue_count < count; table->range_count++) {
-        row->queues[row->queue_count++] = (struct owed_range){NO_START, 0};
+        row->queues[row->queue_count++] = (struct owed_range){NO_START, 0, -1};
     }
+    subscription_touch(machine, row);
     return true;
 }
 
@@ -97,6 +127,7 @@ static void forget(struct subscription_table *table, struct subscription_row *ro
     name_lists_remove(&table->by_topic, &row->same_topic);
     name_lists_remove(&table->by_group, &row->same_group);
     list_remove(&row->dirty);
+    trail_close(table, &row->trail);
     free(row->queues);
     free(row);
 }
@@ -139,27 +170,108 @@ void subscriptions_close(struct machine *machine)
 
 /* --- The store ---------------------------------------------------------------------------- */
 
+static void put_numbers(struct buf *out, const uint64_t *numbers, size_t size)
+{
+    for (size_t i = 0; i < size / sizeof *numbers; i++) {
+        buf_put_le64(out, numbers[i]);
+    }
+}
+
+static void put_text(struct buf *out, struct slice text)
+{
+    buf_put_le64(out, text.size);
+    buf_put_slice(out, text);
+}
+
 static struct slice encode(const struct subscription_row *row, struct buf *out)
 {
     const struct missed *missed = &row->missed;
+    const struct trail *trail = &row->trail;
     const uint64_t head[HEAD_SIZE / 8] = {row->served_ms,
                                           (row->lapsed ? FLAG_LAPSED : 0U) |
-                                              (row->muted ? FLAG_MUTED : 0U),
+                                              (row->muted ? FLAG_MUTED : 0U) |
+                                              (row->begun ? FLAG_BEGUN : 0U),
                                           missed->count,
                                           missed->eviction.rule,
                                           missed->eviction.first_ms,
                                           missed->eviction.last_ms,
                                           missed->began_ms,
-                                          missed->ended_ms};
+                                          missed->ended_ms,
+                                          trail->forgotten_ms,
+                                          row->queue_count,
+                                          trail->gap_count,
+                                          trail->filter_count};
     buf_clear(out);
-    for (size_t i = 0; i < HEAD_SIZE / 8; i++) {
-        buf_put_le64(out, head[i]);
-    }
+    put_numbers(out, head, sizeof head);
     for (uint32_t i = 0; i < row->queue_count; i++) {
         buf_put_le64(out, (uint64_t)row->queues[i].start);
         buf_put_le64(out, (uint64_t)row->queues[i].end);
+        buf_put_le64(out, (uint64_t)row->queues[i].reached);
+    }
+    for (uint32_t i = 0; i < trail->gap_count; i++) {
+        const struct gap *gap = &trail->gaps[i];
+        const uint64_t numbers[] = {(uint64_t)gap->queue_id, gap->kind, (uint64_t)gap->from,
+                                    (uint64_t)gap->to, gap->time_ms};
+        put_numbers(out, numbers, sizeof numbers);
+        put_text(out, slice_text(gap->user));
+    }
+    for (uint32_t i = 0; i < trail->filter_count; i++) {
+        buf_put_le64(out, trail->filters[i].sql);
+        buf_put_le64(out, trail->filters[i].until_ms);
+        put_text(out, slice_text(trail->filters[i].expression));
     }
     return buf_slice(out);
+}
+
+/* These two take from the front of *rest, and return false if it is too short. */
+static bool take_numbers(struct slice *rest, uint64_t *numbers, size_t size)
+{
+    if (rest->size < size) {
+        return false;
+    }
+    for (size_t i = 0; i < size / sizeof *numbers; i++) {
+        numbers[i] = le64_get(rest->data + (sizeof *numbers * i));
+    }
+    *rest = slice_from(*rest, size);
+    return true;
+}
+
+static bool take_text(struct slice *rest, struct slice *text)
+{
+    uint64_t size;
+    if (!take_numbers(rest, &size, sizeof size) || size > rest->size) {
+        return false;
+    }
+    *text = slice_of(rest->data, size);
+    *rest = slice_from(*rest, size);
+    return true;
+}
+
+static bool take_trail(struct machine *machine, struct subscription_row *row, struct slice rest,
+                       uint64_t gap_count, uint64_t filter_count)
+{
+    struct slice text;
+    for (uint32_t i = 0; i < gap_count; i++) {
+        uint64_t gap[5];
+        if (!take_numbers(&rest, gap, sizeof gap) || !take_text(&rest, &text) ||
+            gap[0] >= row->queue_count || gap[1] > GAP_GIVEN_UP) {
+            return false;
+        }
+        trail_insert_gap(machine, &row->trail, i,
+                         (struct gap){(int32_t)gap[0], (enum gap_kind)gap[1], (int64_t)gap[2],
+                                      (int64_t)gap[3], gap[4], NULL},
+                         text);
+    }
+    for (uint32_t i = 0; i < filter_count; i++) {
+        uint64_t filter[2];
+        if (i == FILTERS_MAX || !take_numbers(&rest, filter, sizeof filter) ||
+            !take_text(&rest, &text)) {
+            return false;
+        }
+        trail_insert_filter(machine, &row->trail, i,
+                            (struct used_filter){filter[0] != 0, NULL, filter[1]}, text);
+    }
+    return rest.size == 0;
 }
 
 enum status subscription_load(struct machine *machine, struct slice key, struct slice value)
@@ -168,28 +280,28 @@ enum status subscription_load(struct machine *machine, struct slice key, struct 
     struct slice topic;
     uint64_t head[HEAD_SIZE / 8];
     if (!key_offsets_parse(key, &group, &topic) || group.size > NAME_MAX_SIZE ||
-        topic.size > NAME_MAX_SIZE || value.size < HEAD_SIZE || value.size % RANGE_SIZE != 0) {
+        topic.size > NAME_MAX_SIZE || !take_numbers(&value, head, sizeof head) ||
+        head[3] > LOSS_RULE_LAST || head[9] > value.size / RANGE_SIZE) {
         return STATUS_CORRUPT;
-    }
-    for (size_t i = 0; i < HEAD_SIZE / 8; i++) {
-        head[i] = le64_get(value.data + (8 * i));
     }
     struct subscription_row *row = add(&machine->subscriptions, key);
-    if (head[3] > LOSS_RULE_LAST ||
-        !subscription_grow(machine, row, (uint32_t)((value.size - HEAD_SIZE) / RANGE_SIZE))) {
+    if (!subscription_grow(machine, row, (uint32_t)head[9])) {
         return STATUS_CORRUPT;
     }
+    list_remove(&row->dirty);
     row->served_ms = head[0];
     row->lapsed = (head[1] & FLAG_LAPSED) != 0;
     row->muted = (head[1] & FLAG_MUTED) != 0;
+    row->begun = (head[1] & FLAG_BEGUN) != 0;
     row->missed =
         (struct missed){head[2], {(enum loss_rule)head[3], head[4], head[5]}, head[6], head[7]};
-    for (size_t i = 0; i < row->queue_count; i++) {
-        const uint8_t *range = value.data + HEAD_SIZE + (i * RANGE_SIZE);
+    row->trail.forgotten_ms = head[8];
+    for (size_t i = 0; i < row->queue_count; i++, value = slice_from(value, RANGE_SIZE)) {
         row->queues[i] =
-            (struct owed_range){(int64_t)le64_get(range), (int64_t)le64_get(range + 8)};
+            (struct owed_range){(int64_t)le64_get(value.data), (int64_t)le64_get(value.data + 8),
+                                (int64_t)le64_get(value.data + 16)};
     }
-    return STATUS_OK;
+    return take_trail(machine, row, value, head[10], head[11]) ? STATUS_OK : STATUS_CORRUPT;
 }
 
 void subscriptions_checkpoint(struct machine *machine, struct kv_batch *batch)

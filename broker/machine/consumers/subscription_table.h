@@ -11,7 +11,13 @@ struct subscription_table {
     struct map by_topic; /* name_lists.h */
     struct map by_group;
     struct list dirty;
-    size_t range_count; /* Of all rows. */
+    /* Of all rows: */
+    size_t range_count;
+    size_t gap_count;
+    size_t filter_size; /* Bytes of expressions. */
+    /* Whether SIGN precedes the operation that is being applied, and its user. */
+    bool is_signed;
+    struct name signer;
 };
 
 /* --- subscription_table.c ----------------------------------------------------------------- */
@@ -20,6 +26,10 @@ struct subscription_table {
  */
 struct subscription_row *subscription_begin(struct machine *machine, struct slice group,
                                             struct slice topic);
+/* Returns the pair's row with at least `count` ranges, and begins no subscription. NULL if there is
+ * no room. */
+struct subscription_row *trail_row_begin(struct machine *machine, struct slice group,
+                                         struct slice topic, uint32_t count);
 /* Accepts NULL. */
 void subscription_delete(struct machine *machine, struct subscription_row *row);
 /* Call after each change of a row. */
@@ -54,7 +64,25 @@ void subscription_follow(struct machine *machine, struct slice group, const stru
 /* Keeps these messages' deletion for the group's return. */
 void subscription_note_missed(struct machine *machine, struct subscription_row *row,
                               struct eviction eviction, uint64_t count);
-/* Accepts NULL. */
 void subscription_mute(struct machine *machine, struct subscription_row *row);
+
+/* --- trails.c ----------------------------------------------------------------------------- */
+
+/* A group without an offset in the queue reads it from `offset` on. */
+void trail_note_start(struct machine *machine, struct slice group, const struct queue *queue,
+                      int64_t offset);
+/* Call after a group's offset in the queue has been written. */
+void trail_follow(struct machine *machine, struct slice group, const struct queue *queue,
+                  struct offset_change change);
+/* Deliveries in [from, to) end without their consumer's acknowledgment. */
+void trail_note_dropped(struct machine *machine, struct slice group, const struct queue *queue,
+                        enum gap_kind kind, int64_t from, int64_t to);
+
+/* These two copy the text into the element, and do not check the order. */
+void trail_insert_gap(struct machine *machine, struct trail *trail, uint32_t at, struct gap gap,
+                      struct slice user);
+void trail_insert_filter(struct machine *machine, struct trail *trail, uint32_t at,
+                         struct used_filter filter, struct slice expression);
+void trail_close(struct subscription_table *table, struct trail *trail);
 
 #endif

@@ -7,7 +7,7 @@
 #ifndef BROKER_MACHINE_CONSUMERS_SUBSCRIPTIONS_H
 #define BROKER_MACHINE_CONSUMERS_SUBSCRIPTIONS_H
 
-#include "broker/machine/machine.h"
+#include "broker/machine/consumers/trails.h"
 
 enum { NO_START = -1 };
 
@@ -31,17 +31,20 @@ struct subscription_row {
     bool lapsed; /* It has been unserved for so long that it is owed no further message. */
     bool muted;  /* The operator knows of this absence, so its losses go to `missed`. */
     struct missed missed;
+    struct trail trail;
     /* These two are this replica's own, and apply never reads them. */
     uint64_t seen_ms;     /* When it last saw a consumer. */
     uint64_t proposed_ms; /* When it last proposed a change, by its monotonic clock. */
     /* private from here */
+    bool begun; /* Otherwise the row has only a trail. */
     struct list dirty;
     struct list same_topic;
     struct list same_group;
     uint32_t queue_count;
     struct owed_range {
         int64_t start;
-        int64_t end; /* Only while it is lapsed. */
+        int64_t end;     /* Only while it is lapsed. */
+        int64_t reached; /* See trail_reached(). */
     } * queues;
     uint8_t key[];
 };
@@ -49,7 +52,8 @@ struct subscription_row {
 struct subscription_row *subscription_find(const struct machine *machine, struct slice group,
                                            struct slice topic);
 
-/* The rows, as struct subscription_row.node, in no particular order. */
+/* The rows, also those with only a trail, as struct subscription_row.node, in no particular order.
+ */
 const struct map *machine_subscriptions(const struct machine *machine);
 
 /* The last time of service that this replica knows of; 0 if there is none. Accepts NULL. */

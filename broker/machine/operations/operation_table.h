@@ -212,6 +212,30 @@ struct operation_unsubscribe {
     struct slice topic;
 };
 
+/* FETCH says how a consumer reads a topic (consumers/trails.h). */
+struct operation_fetch {
+    struct slice group;
+    struct slice topic;
+    int32_t queue_id;
+    int64_t start; /* Where it began without an offset, or -1. */
+    bool sql;
+    struct slice expression; /* Empty if it is too long. */
+};
+
+/* SIGN says that the entry's next operation is an operator's. */
+struct operation_sign {
+    struct slice user; /* Empty without authentication. */
+};
+
+/* WRITE_OFF discards the dead letters [from, to). STATUS_LIMIT: too many lie beyond open ones. */
+struct operation_write_off {
+    struct slice topic;
+    struct slice user;
+    int32_t queue_id;
+    int64_t from;
+    int64_t to;
+};
+
 enum { OFFSETS_MAX = 1024 };
 struct operation_offsets {
     uint32_t count;
@@ -859,7 +883,18 @@ struct operation_receipts {
     OWN(UNSUBSCRIBE, 99, unsubscribe, "An operator ends one subscription.",                        \
         (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_unsubscribe, foresee_nothing, any_body,\
         MAP, TEXT(unsubscribe.group, GROUP_NAME_MAX),                                              \
-        TEXT(unsubscribe.topic, TOPIC_NAME_DERIVED_MAX))
+        TEXT(unsubscribe.topic, TOPIC_NAME_DERIVED_MAX))                                           \
+    OWN(FETCH, 100, fetch, "A consumer begins to read a queue, or with another filter.",           \
+        (SUBSCRIPTIONS, 1, 1, CLIENT, HELD, NONE, 0), apply_fetch, foresee_nothing, any_body,      \
+        MAP, TEXT(fetch.group, GROUP_NAME_MAX), TEXT(fetch.topic, TOPIC_NAME_DERIVED_MAX),         \
+        INT(fetch.queue_id), INT(fetch.start), INT(fetch.sql), TEXT(fetch.expression, 2048))       \
+    OWN(SIGN, 101, sign, "The next operation is this operator's.",                                 \
+        (SUBSCRIPTIONS, 1, 1, CLIENT, HELD, NONE, 0), apply_sign, foresee_nothing, any_body,       \
+        MAP, TEXT(sign.user, NAME_MAX_SIZE))                                                       \
+    OWN(WRITE_OFF, 102, write_off, "An operator discards dead letters.",                           \
+        (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_write_off, foresee_nothing, any_body,  \
+        MAP, TEXT(write_off.topic, TOPIC_NAME_DERIVED_MAX), TEXT(write_off.user, NAME_MAX_SIZE),   \
+        INT(write_off.queue_id), INT(write_off.from), INT(write_off.to))
 
 /* Lists of fields that several rows of OPERATION_TABLE share. */
 // NOLINTBEGIN(bugprone-macro-parentheses): these are paths of members.

@@ -33,6 +33,7 @@ bool request_can_be_rehearsed(int32_t code)
     case REQUEST_RAFTMQ_LOSS_DISMISS:
     case REQUEST_RAFTMQ_SKIP_MESSAGE:
     case REQUEST_RAFTMQ_UNSUBSCRIBE:
+    case REQUEST_RAFTMQ_DISCARD_LETTERS:
         return true;
     default:
         return false;

@@ -608,6 +608,9 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
     case OPERATION_RECEIPTS:
     case OPERATION_LOSS_DISMISS:
     case OPERATION_UNGUARD:
+    case OPERATION_FETCH:
+    case OPERATION_SIGN:
+    case OPERATION_WRITE_OFF:
         return; // It changes nothing that clients see.
     case OPERATION_CLOCK:
         ledger_lite_step(group, operation->clock.step_ms);

@@ -1,0 +1,66 @@
+/* A trail says what a consumer group's offset in a topic does not: which earlier messages it has
+ * passed without consuming them, and with which filters it has read (decision 0140). It is part of
+ * a subscription's row, from feature level 8 on. The trail of GROUP_DEAD_LETTERS in a dead-letter
+ * topic has the letters that operators have discarded.
+ *
+ * Times are the log's, in milliseconds. Loop thread only. */
+#ifndef BROKER_MACHINE_CONSUMERS_TRAILS_H
+#define BROKER_MACHINE_CONSUMERS_TRAILS_H
+
+#include "broker/machine/machine.h"
+
+enum {
+    /* Gaps of one trail, besides one for each queue, and of all trails. Beyond that, the oldest are
+     * joined into one of unknown kind. */
+    GAPS_MAX = LIMITS_PICK(1024, 8),
+    GAPS_TOTAL_MAX = 65536,
+    FILTERS_MAX = 4,
+    /* Bytes of an expression, and of those of all trails. Others are recorded as unknown. */
+    FILTER_TEXT_MAX = 2048,
+    FILTER_TEXTS_MAX = 16 * 1024 * 1024,
+};
+
+/* The numbers are stored. */
+enum gap_kind { GAP_UNKNOWN = 0, GAP_BEFORE = 1, GAP_GIVEN_UP = 2 };
+
+/* The messages [from, to) of a queue. */
+struct gap {
+    int32_t queue_id;
+    enum gap_kind kind;
+    int64_t from;
+    int64_t to;
+    uint64_t time_ms;
+    char *user; /* NULL if there was none. */
+};
+
+struct used_filter {
+    bool sql;
+    char *expression;  /* Empty if it is unknown. */
+    uint64_t until_ms; /* When another replaced it; 0 for the present one. */
+};
+
+/* Valid until the next apply. */
+struct trail {
+    uint32_t gap_count;
+    uint32_t filter_count;
+    struct gap *gaps;            /* By queue and offset. They do not overlap. */
+    struct used_filter *filters; /* The latest first. */
+    uint64_t forgotten_ms;       /* Until then, a filter that is no longer listed was in use. */
+};
+
+/* The row's trail may precede its subscription. Returns NULL if there is neither. */
+struct subscription_row *trail_row_find(const struct machine *machine, struct slice group,
+                                        struct slice topic);
+
+/* The highest offset that the group has reached in a queue, or -1 if its trail there has not begun.
+ * Accepts NULL. */
+int64_t trail_reached(const struct subscription_row *row, int32_t queue_id);
+
+/* Whether recording this filter would change nothing. Accepts NULL. */
+bool trail_has_filter(const struct subscription_row *row, bool sql, struct slice expression);
+
+/* Counts the discarded letters of a dead-letter queue from `offset` on. */
+uint64_t letters_discarded(const struct machine *machine, const struct queue *queue,
+                           int64_t offset);
+
+#endif

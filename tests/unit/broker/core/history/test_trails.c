@@ -1,0 +1,236 @@
+/* What a group's trail records. The scene's leader restarts from a checkpoint as its log grows. */
+#include "broker/machine/consumers/queue_work.h"
+#include "broker/machine/consumers/subscriptions.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/names.h"
+#include "tests/support/history_scene.h"
+
+#include <stdio.h>
+
+#define TEST(name) static void name(__attribute__((unused)) void **state)
+
+enum { PAUSE_MS = 6000 };
+
+static void fill(const char *topic, int count)
+{
+    for (int i = 0; i < count; i++) {
+        scene_send(topic, "", "payment");
+    }
+}
+
+static void commit(const char *offset)
+{
+    harness_send(scene.client, REQUEST_UPDATE_CONSUMER_OFFSET, 1, 0, NO_BODY, "consumerGroup", "G",
+                 "topic", "T", "queueId", "0", "commitOffset", offset, NULL);
+    scene_response(0);
+    scene_advance(PAUSE_MS);
+}
+
+static void pull(const char *offset, const char *tags)
+{
+    scene_advance(PAUSE_MS);
+    harness_send(scene.client, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
+                 "T", "queueId", "0", "queueOffset", offset, "maxMsgNums", "32", "sysFlag", "20",
+                 "subscription", tags, "commitOffset", "0", NULL);
+    scene_settle();
+    assert_true(harness_receive(scene.client, &(struct command){0}));
+    scene_advance(PAUSE_MS);
+}
+
+static void reset(const char *offset)
+{
+    harness_send(scene.client, REQUEST_INVOKE_BROKER_TO_RESET_OFFSET, 1, 0, NO_BODY, "group", "G",
+                 "topic", "T", "timestamp", "0", "queueId", "0", "offset", offset, NULL);
+    scene_response(0);
+}
+
+static void give_up(int offset)
+{
+    char text[16];
+    (void)snprintf(text, sizeof text, "%d", offset);
+    harness_send(scene.client, REQUEST_RAFTMQ_SKIP_MESSAGE, 1, 0, NO_BODY, "group", "G", "topic",
+                 "T", "queueId", "0", "offset", text, "again", "true", NULL);
+    scene_response(0);
+}
+
+static void discard(int from, int to, int32_t code)
+{
+    char texts[2][16];
+    (void)snprintf(texts[0], sizeof texts[0], "%d", from);
+    (void)snprintf(texts[1], sizeof texts[1], "%d", to);
+    harness_send(scene.client, REQUEST_RAFTMQ_DISCARD_LETTERS, 1, 0, NO_BODY, "consumerGroup", "G",
+                 "queueId", "0", "from", texts[0], "to", texts[1], NULL);
+    scene_response(code);
+}
+
+static const struct trail *trail(void)
+{
+    return &trail_row_find(scene.leader->machine, slice_text("G"), slice_text("T"))->trail;
+}
+
+/* A letter for each message of T: ? unknown, b before the subscription, g given up, . no gap. */
+static void expect_gaps(const char *expected)
+{
+    char marks[2048] = "";
+    memset(marks, '.', strlen(expected));
+    for (uint32_t i = 0; i < trail()->gap_count; i++) {
+        const struct gap *gap = &trail()->gaps[i];
+        memset(marks + gap->from, "?bg"[gap->kind], (size_t)(gap->to - gap->from));
+    }
+    assert_string_equal(marks, expected);
+}
+
+TEST(a_pull_says_where_a_group_began_and_begins_no_subscription)
+{
+    fill("T", 6);
+    pull("2", "*");
+    assert_null(subscription_find(scene.leader->machine, slice_text("G"), slice_text("T")));
+    commit("6");
+    expect_gaps("bb....");
+}
+
+TEST(a_first_commit_alone_proves_nothing)
+{
+    fill("T", 6);
+    commit("4");
+    commit("6");
+    expect_gaps("????..");
+}
+
+TEST(a_second_start_without_a_commit_proves_nothing_between)
+{
+    fill("T", 6);
+    pull("1", "*");
+    pull("4", "*");
+    commit("6");
+    expect_gaps("b???..");
+}
+
+TEST(skips_from_before_the_upgrade_are_not_known)
+{
+    scene_topic("T", "");
+    fill("T", 6);
+    commit("3");
+    harness_raise_level(scene.harness);
+    pull("3", "*");
+    commit("6");
+    expect_gaps("???...");
+}
+
+TEST(a_reset_gives_up_only_what_was_never_consumed_and_a_replay_takes_it_back)
+{
+    fill("T", 9);
+    pull("0", "*");
+    commit("3");
+    reset("1");
+    reset("8");
+    expect_gaps("...ggggg.");
+    reset("4");
+    commit("4");
+    commit("6");
+    expect_gaps("...g..gg.");
+    scene.leader->settings.log_size_max = UINT64_MAX;
+    scene_grow(1);
+    expect_gaps("...g..gg.");
+}
+
+TEST(a_skip_and_a_reset_give_up_popped_messages)
+{
+    fill("T", 4);
+    scene_pop(0);
+    give_up(1);
+    expect_gaps(".g..");
+    reset("3");
+    expect_gaps("ggg.");
+}
+
+TEST(the_oldest_skips_become_unknown_and_never_finished)
+{
+    char text[16];
+    fill("T", 2 * (GAPS_MAX + 8));
+    for (int offset = 0; offset < 2 * (GAPS_MAX + 8); offset += 2) {
+        (void)snprintf(text, sizeof text, "%d", offset - 1);
+        if (offset > 0) {
+            commit(text); // The target of the last skip.
+        }
+        (void)snprintf(text, sizeof text, "%d", offset);
+        commit(text);
+        give_up(offset);
+    }
+    const struct gap *gaps = trail()->gaps;
+    assert_int_equal(trail()->gap_count, GAPS_MAX + 1);
+    assert_true(gaps[0].kind == GAP_UNKNOWN && gaps[0].from == 0 && gaps[0].to == 15);
+    assert_true(gaps[1].kind == GAP_GIVEN_UP && gaps[1].from == 16);
+}
+
+TEST(a_trail_has_the_last_filters_and_says_when_it_forgot_one)
+{
+    static const char *const tags[] = {"A", "B", "A", "C", "D"};
+    for (size_t i = 0; i < sizeof tags / sizeof tags[0]; i++) {
+        pull("0", tags[i]);
+    }
+    assert_int_equal(trail()->forgotten_ms, 0);
+    assert_string_equal(trail()->filters[3].expression, "B");
+    uint64_t until_ms = trail()->filters[3].until_ms;
+    pull("0", "E");
+    assert_int_equal(trail()->forgotten_ms, until_ms);
+    assert_string_equal(trail()->filters[0].expression, "E");
+    assert_int_equal(trail()->filters[0].until_ms, 0);
+}
+
+static uint64_t unresolved(void)
+{
+    return unresolved_letters(scene.leader->machine, scene_queue("%DLQ%G")->topic);
+}
+
+TEST(a_discarded_letter_is_resolved_and_the_mark_follows)
+{
+    int64_t mark;
+    scene_topic("%DLQ%G", "");
+    fill("%DLQ%G", 3);
+    discard(1, 2, 0);
+    discard(1, 2, 0);
+    assert_int_equal(unresolved(), 2);
+    discard(0, 1, 0);
+    assert_int_equal(unresolved(), 1);
+    assert_true(machine_offset_find(scene.leader->machine, slice_text(GROUP_DEAD_LETTERS),
+                                    slice_text("%DLQ%G"), 0, &mark));
+    assert_int_equal(mark, 2);
+    discard(2, 4, RESPONSE_QUERY_NOT_FOUND);
+}
+
+TEST(the_bound_opens_no_discarded_letter_again)
+{
+    const int count = GAPS_MAX + 3;
+    scene_topic("%DLQ%G", "");
+    fill("%DLQ%G", count);
+    for (int offset = 1; offset < count - 1; offset++) {
+        discard(offset, offset + 1, 0);
+    }
+    discard(1, 2, 0);
+    discard(count - 1, count, RESPONSE_INVALID_PARAMETER);
+    assert_int_equal(unresolved(), 2);
+    discard(0, 1, 0);
+    discard(count - 1, count, 0);
+    assert_int_equal(unresolved(), 0);
+}
+
+int main(void)
+{
+#define CASE(name) cmocka_unit_test_setup_teardown(name, scene_open, scene_close)
+    const struct CMUnitTest tests[] = {
+        CASE(a_pull_says_where_a_group_began_and_begins_no_subscription),
+        CASE(a_first_commit_alone_proves_nothing),
+        CASE(a_second_start_without_a_commit_proves_nothing_between),
+        cmocka_unit_test_setup_teardown(skips_from_before_the_upgrade_are_not_known,
+                                        scene_open_unraised, scene_close),
+        CASE(a_reset_gives_up_only_what_was_never_consumed_and_a_replay_takes_it_back),
+        CASE(a_skip_and_a_reset_give_up_popped_messages),
+        CASE(the_oldest_skips_become_unknown_and_never_finished),
+        CASE(a_trail_has_the_last_filters_and_says_when_it_forgot_one),
+        CASE(a_discarded_letter_is_resolved_and_the_mark_follows),
+        CASE(the_bound_opens_no_discarded_letter_again),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
