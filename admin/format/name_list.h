@@ -1,0 +1,30 @@
+/* Reads a list of names as databases and spreadsheets export it: one name a line, or a column of
+ * CSV or TSV. It streams in bounded memory, so the input may be a pipe.
+ *
+ * The first row shows the separator, unless a line such as `sep=;` precedes it. That row is skipped
+ * only if the chosen column has the requested name or a well-known one, and a note says so. */
+#ifndef ADMIN_FORMAT_NAME_LIST_H
+#define ADMIN_FORMAT_NAME_LIST_H
+
+#include "admin/cli.h"
+
+struct name_list;
+
+/* `column` is NULL, a header's name (case-insensitive) or a number from 1. Failures are reported
+ * as CLI_USAGE, and leave *list NULL. Borrows `cli` and `in` until name_list_close(). */
+WARN_UNUSED enum cli_exit name_list_open(struct cli *cli, FILE *in, const char *column,
+                                         struct name_list **list);
+
+struct listed_name {
+    const char *text; /* Valid until the next call. Safe to print, even with a flaw. */
+    int64_t line;     /* The line on which its row begins, from 1. */
+    const char *flaw; /* NULL, or static text that says why this cannot be a name. */
+};
+
+/* False at the end, when *code is CLI_OK, or after a reported failure, which *code then holds. */
+bool name_list_next(struct name_list *list, struct listed_name *name, enum cli_exit *code);
+
+/* Accepts NULL. */
+void name_list_close(struct name_list *list);
+
+#endif
