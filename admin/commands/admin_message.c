@@ -2,6 +2,7 @@
  * admin_message_send.c, and what a consumer does is in admin_message_pop.c. */
 #include "admin/commands/admin_message.h"
 #include "admin/cluster/messages/key_walk.h"
+#include "admin/cluster/messages/message_name.h"
 #include "admin/cluster/requests/fan_out.h"
 #include "admin/format/message_json.h"
 #include "admin/format/output.h"
@@ -147,10 +148,12 @@ static enum cli_exit run_recall(struct cli *cli, const void *options, char **arg
 /* --- Showing ------------------------------------------------------------------------------ */
 
 struct get_options {
+    const char *topic;
     const char *broker;
 };
 
 static const struct cli_flag get_flags[] = {
+    NAME_TOPIC_FLAG(struct get_options),
     {'b', "broker", CLI_TEXT, "BROKER",
      "ask this broker group instead of the IPv4 address in the id",
      offsetof(struct get_options, broker), 0, 0},
@@ -180,15 +183,29 @@ static enum cli_exit locate(struct cli *cli, const char *name, struct host *host
     return code;
 }
 
+static enum cli_exit get_named(struct cli *cli, const struct get_options *options, const char *name)
+{
+    json_t *row = NULL;
+    enum cli_exit code =
+        options->broker == NULL
+            ? message_find(cli, options->topic, name, &row)
+            : cli_fail(cli, CLI_USAGE, "--broker needs an offset id, which has 32 hex digits");
+    if (row != NULL) {
+        output_object(cli, row, message_members, MESSAGE_MEMBER_COUNT);
+    }
+    return code;
+}
+
 static enum cli_exit run_get(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct get_options *options = opaque;
     struct host host;
     int64_t offset;
-    if (offset_message_id_parse(slice_text(arguments[0]), &host, &offset) != STATUS_OK) {
-        return cli_fail(cli, CLI_USAGE,
-                        "an offset id has 32 hex digits; for the id that a producer "
-                        "gave use `raftmq message query --unique TOPIC ID`");
+    // An offset id alone is read from the replica that it names, which needs no nameserver.
+    if (offset_message_id_parse(slice_text(arguments[0]), &host, &offset) != STATUS_OK ||
+        (options->broker == NULL &&
+         (options->topic != NULL || !message_name_is_place(arguments[0])))) {
+        return get_named(cli, options, arguments[0]);
     }
     enum cli_exit code = locate(cli, options->broker, &host);
     if (code != CLI_OK) {
@@ -208,7 +225,7 @@ static enum cli_exit run_get(struct cli *cli, const void *opaque, char **argumen
     if (!cli_call(cli, buf_text(&address), &request, &reply)) {
         code = cli_fail(cli, CLI_UNREACHABLE,
                         "%s, which the id names: %s; other replicas may have the message: "
-                        "`raftmq message query TOPIC KEY`",
+                        "add --topic, or use `raftmq message query TOPIC KEY`",
                         buf_text(&address), reply.error.remark);
     } else if (response_status(&reply.command) == STATUS_CORRUPT) {
         code = cli_fail(cli, CLI_FAILED,
@@ -236,6 +253,9 @@ static enum cli_exit tell_none(struct cli *cli, const struct key_walk *walk,
 {
     const struct message_match *match = lookup->match;
     bool narrowed = match_filters(match) || match->from_ms > 0 || match->until_ms < INT64_MAX;
+    if (key_walk_is_complete(walk) && match->unreadable == 0 && walk->cursor == NULL && !narrowed) {
+        return message_tell_unindexed(cli, lookup->topic, lookup->key);
+    }
     if (key_walk_is_complete(walk) && match->unreadable == 0) {
         return cli_fail(cli, CLI_NOT_FOUND, "no %smessage of %s has the key %s%s",
                         walk->cursor == NULL ? "" : "further ", lookup->topic, lookup->key,
@@ -270,6 +290,12 @@ static enum cli_exit run_query(struct cli *cli, const void *opaque, char **argum
         key_walk_visit(&walk, group, &lookup, rows);
     }
     enum cli_exit code = key_walk_end(&walk);
+    if (json_array_size(rows) == 0 && fan_has_result(&walk.fan) && !walk.stopped &&
+        walk.cursor == NULL && !lookup.unique) {
+        enum cli_exit named = message_find_unindexed(cli, &lookup, rows);
+        fan_note(&walk.fan, named);
+        code = walk.fan.code;
+    }
     key_walk_tell_cursor(&walk, rows);
     if (json_array_size(rows) > 0) {
         output_rows(cli, json_incref(rows), found_columns, OUTPUT_COUNT(found_columns));
@@ -299,8 +325,9 @@ const struct cli_command message_commands[] = {
     {
         .noun = "message",
         .verb = "get",
-        .arguments = "OFFSET-ID",
-        .summary = "Show a message by its offset id",
+        .arguments = "MESSAGE",
+        .summary = "Show a message by any of its names",
+        .notes = MESSAGE_NAME_NOTES,
         .flags = get_flags,
         .options_size = sizeof(struct get_options),
         .arguments_min = 1,
@@ -311,9 +338,12 @@ const struct cli_command message_commands[] = {
         .noun = "message",
         .verb = "query",
         .arguments = "TOPIC KEY",
-        .summary = "Find messages by a key, a message id or an offset id",
+        .summary = "Find messages by a key, an id or a place",
         .notes =
             "It shows the newest matches of each broker group, and a cursor if there are more.\n"
+            "KEY may be any name that `message get` takes. If only a half or delayed message has "
+            "the\n"
+            "key, the error names it.\n"
             "Exit status 5 means that an incomplete search has found none.\n",
         .flags = query_flags,
         .defaults = &query_defaults,

@@ -1,7 +1,8 @@
 /* raftmq txn: open transactions, why they wait, and settling them by hand.
  *
  * A transaction is named BROKER:POSITION, the broker group and the position of its half message in
- * that group's log. */
+ * that group's log. The commands also take its other names (message_name.h). */
+#include "admin/cluster/messages/message_name.h"
 #include "admin/cluster/messages/transactions.h"
 #include "admin/cluster/requests/fan_out.h"
 #include "admin/format/deadline.h"
@@ -72,11 +73,15 @@ static const struct cli_flag resolve_flags[] = {
 
 struct commit_options {
     bool force;
+    const char *topic;
 };
+
+static const struct cli_flag name_flags[] = {NAME_TOPIC_FLAG(struct commit_options), {0}};
 
 static const struct cli_flag commit_flags[] = {
     {'f', "force", CLI_SWITCH, NULL, "do not ask the other broker groups; may deliver twice",
      offsetof(struct commit_options, force), 0, 0},
+    NAME_TOPIC_FLAG(struct commit_options),
     {0},
 };
 
@@ -243,27 +248,20 @@ static enum cli_exit run_resolve(struct cli *cli, const void *opaque, char **arg
     return code;
 }
 
-/* Take BROKER:POSITION apart and find the group. */
-static enum cli_exit target_find(struct cli *cli, const char *id, struct brokers *brokers,
+/* Finds the transaction's broker group and position. Always close *brokers. */
+static enum cli_exit target_find(struct cli *cli, const struct commit_options *options,
+                                 const char *id, struct brokers *brokers,
                                  const struct broker_data **broker, int64_t *position)
 {
-    const char *colon = strrchr(id, ':');
-    if (colon == NULL || colon == id || !decimal_parse(slice_text(colon + 1), position) ||
-        *position < 0) {
-        *brokers = (struct brokers){0};
-        return cli_fail(cli, CLI_USAGE, "BROKER:POSITION is wanted, as `txn list` shows it, not %s",
-                        id);
+    struct message_name half;
+    *brokers = (struct brokers){0};
+    enum cli_exit code = transaction_name_find(cli, options->topic, id, &half);
+    code = code == CLI_OK ? brokers_find(cli, brokers) : code;
+    code = code == CLI_OK ? broker_check(cli, brokers, half.broker.text) : code;
+    if (code == CLI_OK) {
+        *broker = brokers_group(brokers, half.broker.text);
+        *position = half.position;
     }
-    enum cli_exit code = brokers_find(cli, brokers);
-    if (code != CLI_OK) {
-        return code;
-    }
-    char *name = mem_copy_text(slice_of(id, (size_t)(colon - id)));
-    *broker = brokers_group(brokers, name);
-    if (*broker == NULL) {
-        code = cli_fail(cli, CLI_NOT_FOUND, "the nameserver knows no broker group %s", name);
-    }
-    free(name);
     return code;
 }
 
@@ -326,12 +324,11 @@ static void print_transaction(struct cli *cli, json_t *transaction)
 
 static enum cli_exit run_show(struct cli *cli, const void *options, char **arguments)
 {
-    (void)options;
     struct brokers brokers;
     const struct broker_data *broker = NULL;
     int64_t position = 0;
     json_t *transaction = NULL;
-    enum cli_exit code = target_find(cli, arguments[0], &brokers, &broker, &position);
+    enum cli_exit code = target_find(cli, options, arguments[0], &brokers, &broker, &position);
     code = code == CLI_OK ? txn_read(cli, broker, position, &transaction) : code;
     if (transaction != NULL) {
         add_message(cli, broker, position, transaction);
@@ -341,14 +338,16 @@ static enum cli_exit run_show(struct cli *cli, const void *options, char **argum
     return code;
 }
 
-static enum cli_exit settle(struct cli *cli, const char *id, const char *action, bool force)
+static enum cli_exit settle(struct cli *cli, const struct commit_options *options, const char *id,
+                            const char *action)
 {
     struct brokers brokers;
     const struct broker_data *broker = NULL;
     int64_t position = 0;
     json_t *outcome = NULL;
-    enum cli_exit code = target_find(cli, id, &brokers, &broker, &position);
-    code = code == CLI_OK ? txn_decide(cli, broker, position, action, force, &outcome) : code;
+    enum cli_exit code = target_find(cli, options, id, &brokers, &broker, &position);
+    code =
+        code == CLI_OK ? txn_decide(cli, broker, position, action, options->force, &outcome) : code;
     json_t *transaction = NULL;
     if (outcome != NULL && cli->dry_run) {
         code = txn_read(cli, broker, position, &transaction);
@@ -361,7 +360,8 @@ static enum cli_exit settle(struct cli *cli, const char *id, const char *action,
         output_json(cli, json_incref(outcome));
     }
     if (code == CLI_OK && !cli->json) {
-        output_line(cli->out, "%s: %s", id, json_member_word(outcome, "result"));
+        output_line(cli->out, "%s: %s", json_member_word(outcome, "id"),
+                    json_member_word(outcome, "result"));
     }
     json_decref(outcome);
     brokers_close(&brokers);
@@ -376,7 +376,7 @@ static enum cli_exit deliver(struct cli *cli, const void *options, const char *i
         fprintf(cli->err, "warning: --force does not ask the other broker groups. If one of them "
                           "delivers a copy of this message, consumers get it twice.\n");
     }
-    return settle(cli, id, action, force);
+    return settle(cli, options, id, action);
 }
 
 static enum cli_exit run_commit(struct cli *cli, const void *options, char **arguments)
@@ -391,20 +391,17 @@ static enum cli_exit run_resend(struct cli *cli, const void *options, char **arg
 
 static enum cli_exit run_dismiss(struct cli *cli, const void *options, char **arguments)
 {
-    (void)options;
-    return settle(cli, arguments[0], "dismiss", false);
+    return settle(cli, options, arguments[0], "dismiss");
 }
 
 static enum cli_exit run_rollback(struct cli *cli, const void *options, char **arguments)
 {
-    (void)options;
-    return settle(cli, arguments[0], "rollback", false);
+    return settle(cli, options, arguments[0], "rollback");
 }
 
 static enum cli_exit run_recheck(struct cli *cli, const void *options, char **arguments)
 {
-    (void)options;
-    return settle(cli, arguments[0], "recheck", false);
+    return settle(cli, options, arguments[0], "recheck");
 }
 
 static enum cli_exit forget_at(struct cli *cli, const struct broker_data *broker, const char *name,
@@ -455,11 +452,11 @@ static enum cli_exit run_forget(struct cli *cli, const void *options, char **arg
                : code;
 }
 
-static const char name_notes[] = "BROKER:POSITION is the name that `txn list` shows: of a broker "
-                                 "group, and a place in its log.\n";
+#define NAME_NOTES                                                                                 \
+    "TRANSACTION is BROKER:POSITION as `txn list` shows it, the transaction id, or any name of\n"  \
+    "its message (see `message get`). A name of several transactions lists them and fails.\n"
 
-static const char commit_notes[] =
-    "BROKER:POSITION is the name that `txn list` shows.\n"
+static const char commit_notes[] = NAME_NOTES
     "A producer's retry may have stored the same half message in another broker group, so the\n"
     "commit asks the other groups first and delivers at most one copy. With --force it does not\n"
     "ask, and consumers may get the message twice.\n";
@@ -486,9 +483,11 @@ const struct cli_command txn_commands[] = {
     {
         .noun = "txn",
         .verb = "show",
-        .arguments = "BROKER:POSITION",
+        .arguments = "TRANSACTION",
         .summary = "Show one transaction and its message",
-        .notes = name_notes,
+        .notes = NAME_NOTES,
+        .flags = name_flags,
+        .options_size = sizeof(struct commit_options),
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_show,
@@ -496,7 +495,7 @@ const struct cli_command txn_commands[] = {
     {
         .noun = "txn",
         .verb = "commit",
-        .arguments = "BROKER:POSITION",
+        .arguments = "TRANSACTION",
         .summary = "Commit a transaction and deliver its message",
         .notes = commit_notes,
         .flags = commit_flags,
@@ -509,9 +508,11 @@ const struct cli_command txn_commands[] = {
     {
         .noun = "txn",
         .verb = "rollback",
-        .arguments = "BROKER:POSITION",
+        .arguments = "TRANSACTION",
         .summary = "Roll back a transaction and discard its message",
-        .notes = name_notes,
+        .notes = NAME_NOTES,
+        .flags = name_flags,
+        .options_size = sizeof(struct commit_options),
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_rollback,
@@ -520,9 +521,11 @@ const struct cli_command txn_commands[] = {
     {
         .noun = "txn",
         .verb = "recheck",
-        .arguments = "BROKER:POSITION",
+        .arguments = "TRANSACTION",
         .summary = "Restart the checks of a transaction",
-        .notes = name_notes,
+        .notes = NAME_NOTES,
+        .flags = name_flags,
+        .options_size = sizeof(struct commit_options),
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_recheck,
@@ -531,12 +534,12 @@ const struct cli_command txn_commands[] = {
     {
         .noun = "txn",
         .verb = "resend",
-        .arguments = "BROKER:POSITION",
+        .arguments = "TRANSACTION",
         .summary = "Deliver a message that was wrongly rolled back",
         .notes = "`txn list` shows them with --state contradicted or rolledback-by-check. Most\n"
                  "rollbacks by check-back are right, so look in the producer's database first.\n"
                  "The message becomes a new transaction, which commits as with `txn commit`.\n"
-                 "A second resend is rejected.\n",
+                 "A second resend is rejected.\n" NAME_NOTES,
         .flags = commit_flags,
         .options_size = sizeof(struct commit_options),
         .arguments_min = 1,
@@ -547,9 +550,11 @@ const struct cli_command txn_commands[] = {
     {
         .noun = "txn",
         .verb = "dismiss",
-        .arguments = "BROKER:POSITION",
+        .arguments = "TRANSACTION",
         .summary = "Take a contradicted transaction off the list",
-        .notes = "Its outcome stands, and it can no longer be sent anew.\n",
+        .notes = "Its outcome stands, and it can no longer be sent anew.\n" NAME_NOTES,
+        .flags = name_flags,
+        .options_size = sizeof(struct commit_options),
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_dismiss,

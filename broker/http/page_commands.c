@@ -1,9 +1,9 @@
 #include "broker/http/page_commands.h"
 
-#include "admin/cluster/messages/queued_message.h"
+#include "admin/cluster/messages/message_name.h"
 #include "admin/cluster/metadata/users.h"
 #include "admin/findings/own_findings.h"
-#include "admin/format/message_json.h"
+#include "admin/format/output.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
@@ -61,16 +61,13 @@ static enum cli_exit run_create(struct cli *cli, const void *options, char **arg
 static enum cli_exit run_download(struct cli *cli, const void *options, char **arguments)
 {
     (void)options;
-    struct queued_message found;
-    enum cli_exit code = queued_message_read(cli, arguments[0], arguments[1], &found);
+    json_t *message;
+    // Return the whole body; the frame size and the decompression limit still bound it.
+    cli->body_max = SIZE_MAX;
+    enum cli_exit code = message_find(cli, arguments[0], arguments[1], &message);
     if (code == CLI_OK) {
-        // Return the whole body; the frame size and the decompression limit still bound it.
-        cli->body_max = SIZE_MAX;
-        json_t *message = message_json_for(cli, &found.message);
-        json_object_set_new(message, "broker", json_slice(found.queue.broker->name));
         output_json(cli, message);
     }
-    queued_message_close(&found);
     return code;
 }
 

@@ -11,6 +11,7 @@
 #include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/response_status.h"
 #include "common/remoting/subscription.h"
 
 #include <inttypes.h>
@@ -266,29 +267,48 @@ enum cli_exit lookup_broker(struct cli *cli, const struct broker_data *broker,
     return code;
 }
 
-static json_t *view(const struct cli *cli, const struct broker_data *broker,
-                    const struct lookup *lookup, const char *offset_id)
+enum cli_exit lookup_position(struct cli *cli, const struct broker_data *broker,
+                              const struct lookup *lookup, int64_t position, json_t **row)
 {
-    struct cli quiet = *cli;
-    struct host host;
-    int64_t position;
-    if (offset_message_id_parse(slice_text(offset_id), &host, &position) != STATUS_OK) {
-        return NULL;
-    }
     struct draft request;
     struct cli_reply reply = {0};
     struct message message;
     size_t size;
-    quiet.err = NULL;
-    quiet.denial = NULL;
+    *row = NULL;
     draft_init_json(&request, REQUEST_VIEW_MESSAGE_BY_ID, 1);
     draft_number(&request, "offset", position);
-    bool found = ask_leader(&quiet, broker, &request.command, &reply) == CLI_OK &&
-                 message_decode(reply.command.body, &message, &size) == STATUS_OK &&
-                 slice_equals_text(message.topic, lookup->topic) &&
-                 (lookup->match == NULL || match_passes(lookup->match, &message));
-    json_t *row = found ? row_of(cli, broker, &message) : NULL;
+    enum cli_exit code = call_leader(cli, broker, &request.command, &reply);
+    enum status status = code == CLI_OK ? response_status(&reply.command) : STATUS_OK;
+    // Brokers respond SYSTEM_ERROR for a position without a message, and for a failed read.
+    bool none = reply.command.code == RESPONSE_SYSTEM_ERROR && status != STATUS_CORRUPT &&
+                status != STATUS_IO && status != STATUS_HISTORY_CORRUPT &&
+                status != STATUS_HISTORY_UNAVAILABLE;
+    if (code != CLI_OK || none) {
+        cli_reply_close(&reply);
+        return code;
+    }
+    if (reply.command.code != RESPONSE_SUCCESS) {
+        code = cli_refused(cli, broker->name, &reply.command);
+    } else if (message_decode(reply.command.body, &message, &size) != STATUS_OK) {
+        code = cli_nonsense(cli, broker->name);
+    } else if ((lookup->topic == NULL || slice_equals_text(message.topic, lookup->topic)) &&
+               (lookup->match == NULL || match_passes(lookup->match, &message))) {
+        *row = row_of(cli, broker, &message);
+    }
     cli_reply_close(&reply);
+    return code;
+}
+
+static json_t *view(const struct cli *cli, const struct broker_data *broker,
+                    const struct lookup *lookup, const char *offset_id)
+{
+    struct cli quiet = cli_quiet(cli);
+    struct host host;
+    int64_t position;
+    json_t *row = NULL;
+    if (offset_message_id_parse(slice_text(offset_id), &host, &position) == STATUS_OK) {
+        lookup_position(&quiet, broker, lookup, position, &row);
+    }
     return row;
 }
 
@@ -298,20 +318,23 @@ json_t *lookup_offset_id(const struct cli *cli, const struct broker_data *broker
     return view(cli, broker, &(struct lookup){.topic = topic}, offset_id);
 }
 
-/* True if this broker group issued the offset message id. Any group may have a message at the id's
- * position, so only the address in the id can tell. */
-static bool gave_id(const struct broker_data *broker, const char *offset_id)
+bool address_gave_id(struct slice address, const char *offset_id)
 {
     struct host giver;
     struct host host;
     int64_t position;
+    // For a node that is advertised by host name, the id holds no IP address, so only the port is
+    // compared.
+    return offset_message_id_parse(slice_text(offset_id), &giver, &position) == STATUS_OK &&
+           host_parse(address, &host) == STATUS_OK && host.port == giver.port &&
+           (host.address == 0 || host.address == giver.address);
+}
+
+bool broker_gave_id(const struct broker_data *broker, const char *offset_id)
+{
     bool found = false;
-    bool valid = offset_message_id_parse(slice_text(offset_id), &giver, &position) == STATUS_OK;
-    for (size_t i = 0; valid && i < broker->address_count; i++) {
-        // For a node that is advertised by host name, the id holds no IP address, so only the port
-        // is compared.
-        found |= host_parse(broker->addresses[i].address, &host) == STATUS_OK &&
-                 host.port == giver.port && (host.address == 0 || host.address == giver.address);
+    for (size_t i = 0; i < broker->address_count; i++) {
+        found |= address_gave_id(broker->addresses[i].address, offset_id);
     }
     return found;
 }
@@ -319,7 +342,7 @@ static bool gave_id(const struct broker_data *broker, const char *offset_id)
 enum cli_exit lookup_any_id(struct cli *cli, const struct broker_data *broker,
                             const struct lookup *lookup, json_t *rows)
 {
-    json_t *row = !lookup->unique && gave_id(broker, lookup->key)
+    json_t *row = !lookup->unique && broker_gave_id(broker, lookup->key)
                       ? view(cli, broker, lookup, lookup->key)
                       : NULL;
     if (row == NULL) {

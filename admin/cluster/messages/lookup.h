@@ -109,6 +109,16 @@ enum cli_exit lookup_topic(struct cli *cli, const struct lookup *lookup, json_t 
 json_t *lookup_offset_id(const struct cli *cli, const struct broker_data *broker, const char *topic,
                          const char *offset_id);
 
+/* Reads the message at a log position, even if consumers cannot see it. Sets *row to a new row, or
+ * to NULL if there is none of lookup->topic (NULL for any) that passes lookup->match. */
+enum cli_exit lookup_position(struct cli *cli, const struct broker_data *broker,
+                              const struct lookup *lookup, int64_t position, json_t **row);
+
+/* True if this replica, or a registered one of this broker group, issued the offset message id. Any
+ * group may have a message at the id's position, so only the address in the id can tell. */
+bool address_gave_id(struct slice address, const char *offset_id);
+bool broker_gave_id(const struct broker_data *broker, const char *offset_id);
+
 /* Is `key` one of the words of `keys`? */
 bool keys_contain(struct slice keys, struct slice key);
 

@@ -1,4 +1,4 @@
-/* Reads one message by its broker group, queue and offset. Failures are reported. */
+/* Reads one message from its queue. Failures are reported. */
 #ifndef ADMIN_CLUSTER_MESSAGES_QUEUED_MESSAGE_H
 #define ADMIN_CLUSTER_MESSAGES_QUEUED_MESSAGE_H
 
@@ -11,9 +11,8 @@ struct queued_message {
     struct message message; /* Borrows from reader. */
 };
 
-/* Reads the message at `place`, which is "BROKER:QUEUE:OFFSET". Always end with
- * queued_message_close(). */
-enum cli_exit queued_message_read(struct cli *cli, const char *topic, const char *place,
+/* Reads the message that has this name (message_name.h). Always end with queued_message_close(). */
+enum cli_exit queued_message_read(struct cli *cli, const char *topic, const char *name,
                                   struct queued_message *found);
 void queued_message_close(struct queued_message *found);
 

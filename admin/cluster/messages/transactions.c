@@ -110,10 +110,14 @@ enum cli_exit txn_list(struct cli *cli, const struct broker_data *broker,
     enum cli_exit code = CLI_OK;
     json_int_t after = -1;
     int64_t left = selection->max;
+    int64_t pages = 0;
     bool filtered = selection->topic != NULL || selection->key != NULL || selection->from_ms != 0 ||
                     selection->before_ms != 0;
     for (bool more = true; code == CLI_OK && more && left > 0;) {
         struct draft request;
+        if (selection->pages_max > 0 && ++pages > selection->pages_max) {
+            return CLI_DEGRADED;
+        }
         draft_init_json(&request, REQUEST_RAFTMQ_TXN_LIST, 1);
         draft_text(&request, "state", slice_text(selection->state));
         if (selection->producer_group != NULL) {

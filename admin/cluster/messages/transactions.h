@@ -20,6 +20,8 @@ struct txn_selection {
     int64_t from_ms; /* The half message was stored in [from_ms, before_ms). */
     int64_t before_ms;
     int64_t max;
+    /* If set, txn_list() returns CLI_DEGRADED, without a report, rather than read more pages. */
+    int64_t pages_max;
 };
 
 /* Appends the selected transactions to `rows`, oldest first. */

@@ -1,24 +1,16 @@
 /* raftmq offset skip: a consumer group gives up the one message that blocks it. */
+#include "admin/cluster/messages/message_name.h"
 #include "admin/cluster/requests/fan_out.h"
 #include "admin/format/output.h"
-#include "common/base/decimal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
-#include <string.h>
-
 struct skip_options {
     const char *group;
+    const char *topic;
     bool again;
-};
-
-struct place {
-    struct name topic;
-    struct name broker;
-    int64_t queue_id;
-    int64_t offset;
 };
 
 static const struct skip_options defaults = {0};
@@ -26,6 +18,7 @@ static const struct skip_options defaults = {0};
 static const struct cli_flag flags[] = {
     {'g', "group", CLI_TEXT, "NAME", "the consumer group", offsetof(struct skip_options, group), 0,
      0},
+    NAME_TOPIC_FLAG(struct skip_options),
     {'a', "again", CLI_SWITCH, NULL, "also if the group has not moved since the last skip or reset",
      offsetof(struct skip_options, again), 0, 0},
     {0},
@@ -37,21 +30,8 @@ static const struct column members[] = {{"group", "group"},
                                         {"replayed at most", "replayedMax"},
                                         {"held behind it", "held"}};
 
-static bool parse_place(const char *text, struct place *place)
-{
-    const char *first = strchr(text, '/');
-    const char *last = strrchr(text, '/');
-    const char *at = last == NULL ? NULL : strchr(last, '@');
-    return first != NULL && at != NULL && first > text && last > first + 1 &&
-           name_set(&place->topic, slice_of(text, (size_t)(first - text))) &&
-           name_set(&place->broker, slice_of(first + 1, (size_t)(last - first - 1))) &&
-           decimal_parse(slice_of(last + 1, (size_t)(at - last - 1)), &place->queue_id) &&
-           decimal_parse(slice_text(at + 1), &place->offset) && place->offset >= 0 &&
-           place->queue_id >= 0 && place->queue_id < QUEUES_PER_TOPIC_MAX;
-}
-
 static enum cli_exit skip_at(struct cli *cli, const struct broker_data *broker,
-                             const struct skip_options *options, const struct place *place,
+                             const struct skip_options *options, const struct message_name *place,
                              const char *message)
 {
     const char *group = options->group;
@@ -62,7 +42,7 @@ static enum cli_exit skip_at(struct cli *cli, const struct broker_data *broker,
     draft_init_json(&request, REQUEST_RAFTMQ_SKIP_MESSAGE, 1);
     draft_text(&request, "group", slice_text(group));
     draft_text(&request, "topic", name_slice(&place->topic));
-    draft_number(&request, "queueId", place->queue_id);
+    draft_number(&request, "queueId", place->queue);
     draft_number(&request, "offset", place->offset);
     draft_flag(&request, "again", options->again);
     enum cli_exit code = call_leader(cli, broker, &request.command, &reply);
@@ -93,13 +73,13 @@ static enum cli_exit skip_at(struct cli *cli, const struct broker_data *broker,
 static enum cli_exit run_skip(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct skip_options *options = opaque;
-    struct place place;
+    struct message_name place;
     if (options->group == NULL || !group_name_valid(slice_text(options->group))) {
         return cli_fail(cli, CLI_USAGE, "--group needs the name of a consumer group");
     }
-    if (!parse_place(arguments[0], &place)) {
-        return cli_fail(cli, CLI_USAGE,
-                        "expected TOPIC/BROKER/QUEUE@OFFSET, such as orders/broker-a/0@17");
+    enum cli_exit code = message_place_find(cli, options->topic, arguments[0], &place);
+    if (code != CLI_OK) {
+        return code;
     }
     struct fan_out fan;
     fan_open_topic(cli, &fan, place.topic.text, place.broker.text);
@@ -107,7 +87,7 @@ static enum cli_exit run_skip(struct cli *cli, const void *opaque, char **argume
     {
         fan_note(&fan, skip_at(cli, broker, options, &place, arguments[0]));
     }
-    enum cli_exit code = fan_end(&fan, FAN_NOT_CHANGED);
+    code = fan_end(&fan, FAN_NOT_CHANGED);
     fan_close(&fan);
     return code;
 }
@@ -116,12 +96,13 @@ const struct cli_command offset_skip_commands[] = {
     {
         .noun = "offset",
         .verb = "skip",
-        .arguments = "-g GROUP TOPIC/BROKER/QUEUE@OFFSET",
+        .arguments = "-g GROUP MESSAGE",
         .summary = "Skip the one message that blocks a consumer group",
         .notes = "The finding queue-stuck names the message. If the group is no longer at it,\n"
                  "the command fails and changes nothing. A consumer that pulls without order\n"
                  "gets the later messages of that queue again. Restart a consumer whose listener\n"
-                 "never returns, or a push consumer that holds messages behind this one.\n",
+                 "never returns, or a push consumer that holds messages behind this "
+                 "one.\n" MESSAGE_NAME_NOTES,
         .arguments_min = 1,
         .arguments_max = 1,
         .flags = flags,

@@ -1,5 +1,6 @@
 /* raftmq message resend: delivers a message again by copying it to one consumer group's retry
  * topic, which only that group reads. */
+#include "admin/cluster/messages/message_name.h"
 #include "admin/cluster/messages/queued_message.h"
 #include "admin/cluster/metadata/inventory.h"
 #include "admin/cluster/replay.h"
@@ -126,11 +127,12 @@ const struct cli_command message_resend_commands[] = {
     {
         .noun = "message",
         .verb = "resend",
-        .arguments = "TOPIC BROKER:QUEUE:OFFSET CONSUMER-GROUP",
+        .arguments = "TOPIC MESSAGE CONSUMER-GROUP",
         .summary = "Deliver a message again, to one consumer group",
         .notes =
             "A copy with the same id goes to the consumer group's retry topic, each time you run\n"
-            "this. Orderly, broadcasting and Java's lite pull consumers get no copies.\n",
+            "this. Orderly, broadcasting and Java's lite pull consumers get no "
+            "copies.\n" MESSAGE_NAME_NOTES,
         .arguments_min = 3,
         .arguments_max = 3,
         .run = run_resend,

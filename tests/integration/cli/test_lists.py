@@ -149,7 +149,7 @@ class Lists(unittest.TestCase):
         for place, group, code, text in (
                 ("broker-a:0:0", "pres", NOT_FOUND, "does not exist"),
                 ("broker-a:0:1", "press", NOT_FOUND, "no message"),
-                ("broker-a:0", "press", 2, "BROKER:QUEUE:OFFSET"),
+                ("broker-a:0", "press", NOT_FOUND, "no message"),
                 ("broker-a:0:0", "ordered", 1, "would become a dead letter"),
                 ("broker-a:0:0", "radio", 1, "broadcasts"),
                 ("broker-a:0:0", "press", 0, "resent")):
