@@ -412,6 +412,14 @@ static const char *asked_reason(const struct broker *broker, const struct transa
     if (last == NULL) { // Another leader asked.
         return "asked, waiting for the response or the next check";
     }
+    if (last->unanswered > 1) {
+        struct checker *checker = &broker->txn->checker;
+        snprintf(checker->reason, sizeof checker->reason,
+                 "no response to the last %d checks; gRPC SDKs send none when the checker says "
+                 "unknown or throws",
+                 (int)last->unanswered);
+        return checker->reason;
+    }
     return last->answered ? "asked, waiting for the next check" : "asked, waiting for the response";
 }
 

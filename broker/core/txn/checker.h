@@ -21,6 +21,7 @@ struct checker {
     int32_t next_opaque;
     uint64_t last_group_id; /* The producer group that took the last places of a round. */
     size_t rechecks;        /* Operators' rechecks that are proposed and not applied yet. */
+    char reason[128];       /* The latest text of checker_reason() that has a number in it. */
 };
 
 void checker_init(struct checker *checker, struct broker *broker);
@@ -29,7 +30,8 @@ void checker_close(struct checker *checker);
 /* Start a round if something is due and its producers are there. */
 void checker_tick(struct checker *checker);
 
-/* Why a transaction has not been decided, for people: valid until the loop goes on. */
+/* Why a transaction has not been decided, for people: valid until the loop goes on, or the next
+ * call. */
 const char *checker_reason(const struct checker *checker, const struct transaction *transaction);
 
 #endif

@@ -60,4 +60,5 @@ void last_checks_add(struct last_checks *checks, const struct machine *machine, 
     }
     check->asked = asked;
     check->answered = false;
+    check->unanswered++;
 }

@@ -18,6 +18,7 @@ struct last_check {
     uint64_t position;      /* Of the half message. */
     struct check_candidate asked;
     bool answered;
+    uint32_t unanswered; /* Checks sent since the latest response. */
     /* The latest response, which may be to an earlier check, and its log time; 0 if none came. */
     enum decision response;
     uint64_t response_ms;

@@ -143,6 +143,7 @@ static struct last_check *note_response(struct broker *broker, uint64_t position
     struct last_check *last = last_checks_find(&broker->txn->last_checks, position);
     if (last != NULL) {
         last->answered = true;
+        last->unanswered = 0;
         last->response = response;
         last->response_ms = broker_now_ms(broker);
     }

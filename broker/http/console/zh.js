@@ -813,6 +813,8 @@ export const CLAUSES = {
   "asked, waiting for the response": "已回查，等待响应",
   "asked, waiting for the next check": "已回查，等待下次回查",
   "asked, waiting for the response or the next check": "已回查，等待响应或下次回查",
+  "no response to the last {} checks": "最近 {0} 次回查均无响应",
+  "gRPC SDKs send none when the checker says unknown or throws": "回查器返回 unknown 或抛出异常时，gRPC SDK 不发送响应",
   "its checker last said {}, {} ago": "最近一次回查结果为“{0:term}”（{1:span}前）",
   "due: about to be asked": "即将回查",
   "provisional: a check-back said rollback": "暂定：回查结果为回滚",

@@ -209,6 +209,26 @@ static void the_checkers_last_response_is_shown_also_after_the_expiry(void **sta
     assert_shown("\"lastResponse\":\"rollback\"");
 }
 
+static void checks_without_a_response_are_counted_until_one_comes(void **state)
+{
+    (void)state;
+    struct half checked;
+    twins.own.pipe->replica->settings.transaction_check_interval_ms = 1000;
+    connect_producer(twins.own.pipe);
+    for (unsigned checks = 0, steps = 0; checks < 3; steps++) {
+        assert_true(steps < 200);
+        twins_advance(100);
+        checks += receive_check(twins.own.pipe, &checked);
+    }
+    twins_advance(200);
+    assert_shown("no response to the last 3 checks; gRPC SDKs send none when the checker says");
+    answer("0");
+    assert_shown("\"asked, waiting for the next check\"");
+    twins_advance(1100);
+    assert_true(receive_check(twins.own.pipe, &checked));
+    assert_shown("\"asked, waiting for the response\"");
+}
+
 static void contradict(const char *group, unsigned number)
 {
     char properties[128];
@@ -267,6 +287,7 @@ int main(void)
         TEST(a_resend_says_how_to_get_its_topic_back),
         TEST(a_commit_without_its_topic_is_not_called_undecided),
         TEST(the_checkers_last_response_is_shown_also_after_the_expiry),
+        TEST(checks_without_a_response_are_counted_until_one_comes),
         TEST(many_contradictions_hide_none_of_another_producer_group),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
