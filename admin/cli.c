@@ -6,6 +6,7 @@
 #include "admin/format/output_version.h"
 #include "admin/format/time_text.h"
 #include "admin/profile.h"
+#include "admin/profile_advice.h"
 #include "client/include/raftmq.h"
 #include "common/base/buf.h"
 #include "common/base/decimal.h"
@@ -18,8 +19,6 @@
 #include <string.h>
 
 enum { TIMEOUT_DEFAULT_MS = 5000, TIMEOUT_MAX_MS = 600000 };
-
-#define NAMESERVERS_DEFAULT "127.0.0.1:9876"
 
 const struct cli_flag cli_common_flags[] = {
     {'n', "namesrv", CLI_TEXT, "HOST[:PORT][,...]",
@@ -494,6 +493,9 @@ static enum cli_exit execute_connected(struct cli *cli, struct invocation *call)
     enum cli_exit code = common_apply(cli, &call->common, &arena);
     code = code == CLI_OK ? cli_connect(cli) : code;
     if (code == CLI_OK) {
+        if (!call->dry_run) {
+            profile_tell_used(cli, call->command, call->common.profile);
+        }
         cli->denial = &denial;
         cli->texts = &arena;
         code = execute(cli, call);

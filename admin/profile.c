@@ -224,6 +224,7 @@ enum cli_exit profile_apply(struct cli *cli, struct common_options *options, str
     enum cli_exit code = name == NULL ? CLI_OK : load(cli, name, &stored, arena);
     weigh_environment(cli, options, &stored);
     fill_in(options, &stored, arena);
+    options->profile = name;
     return code;
 }
 
@@ -262,6 +263,23 @@ static enum cli_exit spell(struct cli *cli, const struct common_options *options
     return CLI_OK;
 }
 
+/* Appends the options that the profile `name` has, and `options` lacks. */
+static void put_dropped(const char *name, const struct common_options *options, struct arena *arena,
+                        struct buf *text)
+{
+    struct common_options stored = {0};
+    load(&(struct cli){0}, name, &stored, arena); // A new profile drops nothing.
+    for (const struct cli_flag *flag = cli_common_flags; flag->name != NULL; flag++) {
+        const char *value = value_of(flag, &stored, arena);
+        if (value != NULL && value_of(flag, options, arena) == NULL) {
+            buf_printf(text, "%s--%s", text->size == 0 ? "" : ", ", flag->name);
+            if (flag->type != CLI_SWITCH) {
+                buf_printf(text, " %s", value);
+            }
+        }
+    }
+}
+
 static enum cli_exit run_set(struct cli *cli, const void *opaque, char **arguments)
 {
     const struct common_options *options = opaque;
@@ -278,9 +296,17 @@ static enum cli_exit run_set(struct cli *cli, const void *opaque, char **argumen
     if (code != CLI_OK) {
         return code;
     }
+    SCOPED(buf_close) struct buf dropped = {0};
+    put_dropped(arguments[0], options, &arena, &dropped);
     code = save(cli, arguments[0], SUFFIX, buf_slice(&text), &arena);
     if (code != CLI_OK) {
         return code;
+    }
+    if (dropped.size > 0) {
+        cli_fail(
+            cli, CLI_OK,
+            "warning: profile %s no longer has %s; to keep an option, repeat the command with it",
+            arguments[0], buf_text(&dropped));
     }
     output_line(cli->out, "Wrote %s. `raftmq profile use %s` makes it the current profile.",
                 path_of(&arena, arguments[0], SUFFIX), arguments[0]);

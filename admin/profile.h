@@ -6,6 +6,8 @@
 #include "admin/cli.h"
 #include "common/base/arena.h"
 
+#define NAMESERVERS_DEFAULT "127.0.0.1:9876"
+
 /* The options of every command that contacts a cluster. NULL, 0 or false means that an option was
  * not given. */
 struct common_options {
@@ -20,6 +22,7 @@ struct common_options {
 /* Fills the options that were not given from the profile that --profile or $RAFTMQ_PROFILE names.
  * Without either, the current profile applies unless an option or a variable names nameservers.
  * Credentials in the environment override a profile's. The strings are allocated in `arena`.
+ * Sets options->profile to the name of that profile, even if it cannot be read.
  * Errors: CLI_USAGE, already printed. */
 WARN_UNUSED enum cli_exit profile_apply(struct cli *cli, struct common_options *options,
                                         struct arena *arena);

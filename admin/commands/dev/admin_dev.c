@@ -6,6 +6,7 @@
 #include "admin/commands/dev/dev_settings.h"
 #include "admin/commands/dev/dev_topics.h"
 #include "admin/format/output.h"
+#include "admin/profile_advice.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/process/program_path.h"
@@ -475,6 +476,9 @@ static enum cli_exit finish_start(struct dev *dev)
         return cli_fail(dev->cli, CLI_FAILED, "cannot write %s", dev->mark);
     }
     (dev->options->container ? print_ports : print_addresses)(dev);
+    if (!dev->options->container) {
+        profile_warn_unless_local(dev->cli, (int)dev->options->port);
+    }
     return CLI_OK;
 }
 

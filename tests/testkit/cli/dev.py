@@ -24,13 +24,14 @@ def run(*arguments, data=b"", expect=0):
 class Dev:
     """A running `raftmq dev`; leaving the context is Ctrl-C."""
 
-    def __init__(self, directory, nodes, *more):
-        port = port_run(100 * nodes)
+    def __init__(self, directory, nodes, *more, port=None, stderr=None):
+        port = port or port_run(100 * nodes)
         self.namesrv, self.first = f"127.0.0.1:{port}", f"127.0.0.1:{port + 5}"
         self.options = ["dev", f"-N{nodes}", f"-d{directory}", f"-p{port}", f"-b{port + 5}"]
         self.output = Path(directory, "output")
         with self.output.open("wb") as output:
-            self.process = subprocess.Popen([RAFTMQ, *self.options, *more], stdout=output)
+            self.process = subprocess.Popen([RAFTMQ, *self.options, *more], stdout=output,
+                                            stderr=stderr)
 
     def __enter__(self):
         try:
