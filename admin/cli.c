@@ -143,7 +143,8 @@ static const char *denial_remedy(const struct cli *cli)
 {
     return cli->credentials.access_key.size == 0
                ? "Give --credentials FILE, set RAFTMQ_CREDENTIALS_FILE, or use a profile."
-               : "Check the credentials, and the user's rights with `raftmq acl list`.";
+               : "Check the credentials, and the user's rights with `raftmq acl list`. "
+                 "`raftmq acl grant --add` adds a right.";
 }
 
 enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *format, ...)

@@ -104,6 +104,7 @@ static const struct {
     {"user list", ""},
     {"user sync", "broker-a"},
     {"acl grant", "shop Pub,Sub 'Topic:order*' Group:billing"},
+    {"acl grant", "--add shop Get Group:billing"},
     {"acl deny", "shop Pub Topic:orders-audit"},
     {"acl revoke", "shop Topic:orders-audit"},
     {"acl list", "shop"},

@@ -155,17 +155,17 @@
     X(ACCESS_DENIED, "access-denied", WARNING, "application",                                      \
       "requests[ of {users}] lack the right {rights} on[ topic {topic}][ group {group}]; "         \
       "denied: {count}[; clients: {clients}]",                                                     \
-      "Correct the name, or run[ `raftmq acl grant USER ACTIONS Topic:{topic}`][ `raftmq acl "     \
-      "grant USER ACTIONS Group:{group}`]. That replaces an earlier grant, so ACTIONS must list "  \
-      "{rights} and what the user may already do there.")                                          \
+      "Correct the name, or run[ `raftmq acl grant --add USER ACTIONS Topic:{topic}`][ "           \
+      "`raftmq acl grant --add USER ACTIONS Group:{group}`], with {rights} as ACTIONS.")           \
     X(TRACE_DENIED, "trace-denied", WARNING, "application",                                        \
       "message traces[ of {users}] are lost, for lack of {rights} on topic {topic}[; clients: "    \
       "{clients}]",                                                                                \
-      "Run `raftmq acl grant USER Pub Topic:{topic}`, or turn tracing off in the application.")    \
+      "Run `raftmq acl grant --add USER Pub Topic:{topic}`, or turn tracing off in the "           \
+      "application.")                                                                              \
     X(REPLY_DENIED, "reply-denied", WARNING, "application",                                        \
       "replies[ of {users}] are denied for lack of {rights} on topic {topic}, so their "           \
       "requests time out[; clients: {clients}]",                                                   \
-      "Run `raftmq acl grant USER Pub Topic:{topic}`.")                                            \
+      "Run `raftmq acl grant --add USER Pub Topic:{topic}`.")                                      \
     X(PRODUCER_GROUP_SHARED, "producer-group-shared", WARNING, "application",                      \
       "checkers of producer group {producerGroup} disagree about transactions on {topics}: one "   \
       "that does not send there said rollback, and another said commit; affected: {count}[; "      \

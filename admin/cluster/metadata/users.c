@@ -149,7 +149,15 @@ enum cli_exit users_send(struct cli *cli, const struct broker_data *group, struc
 enum cli_exit users_change(struct cli *cli, const char *only, struct command *request,
                            const json_t *body)
 {
-    static const struct column columns[] = {{"GROUP", "group"}, {"RESULT", "result"}};
+    return users_change_removing(cli, only, request, body, NULL);
+}
+
+enum cli_exit users_change_removing(struct cli *cli, const char *only, struct command *request,
+                                    const json_t *body, const json_t *removed)
+{
+    static const struct column columns[] = {
+        {"GROUP", "group"}, {"RESULT", "result"}, {"REMOVED", "removed"}};
+    bool removes = false;
     struct fan_out fan;
     json_t *rows = json_array();
     fan_open(cli, &fan, only);
@@ -160,11 +168,17 @@ enum cli_exit users_change(struct cli *cli, const char *only, struct command *re
         const char *failure = result == CLI_UNREACHABLE ? "unreachable" : "rejected";
         json_array_append_new(rows, json_pack("{s:o, s:s}", "group", json_slice(group->name),
                                               "result", result == CLI_OK ? "done" : failure));
+        json_t *rights =
+            json_object_getn(removed, (const char *)group->name.data, group->name.size);
+        if (result == CLI_OK && rights != NULL) {
+            json_object_set(json_array_get(rows, i), "removed", rights);
+            removes |= !json_is_null(rights);
+        }
         fan_note(&fan, result);
     }
     enum cli_exit code = fan.code;
     if (!cli->dry_run) {
-        output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns));
+        output_rows(cli, json_incref(rows), columns, OUTPUT_COUNT(columns) - !removes);
     }
     json_decref(rows);
     if (code != CLI_OK && fan.answered > 0 && !cli->dry_run) {

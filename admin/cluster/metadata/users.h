@@ -38,5 +38,9 @@ enum cli_exit users_send(struct cli *cli, const struct broker_data *group, struc
  * result. A dry run prints none. */
 enum cli_exit users_change(struct cli *cli, const char *only, struct command *request,
                            const json_t *body);
+/* The same with a column for the rights that it removes. `removed` has its values by broker group.
+ */
+enum cli_exit users_change_removing(struct cli *cli, const char *only, struct command *request,
+                                    const json_t *body, const json_t *removed);
 
 #endif

@@ -2,12 +2,14 @@
  * policies. */
 #include "admin/cluster/metadata/users.h"
 #include "admin/cluster/requests/fan_out.h"
+#include "admin/commands/access/removed_rights.h"
 #include "admin/format/output.h"
 #include "common/base/scoped.h"
 #include "common/base/settings/config_syntax.h"
 #include "common/remoting/body_json.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/security/added_policies.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -23,6 +25,7 @@ struct acl_options {
     const char *broker;
     struct cli_list sources;
     bool fallback;
+    bool add;
 };
 
 static json_t *split(const char *text)
@@ -55,10 +58,11 @@ static const char *policy_type(const struct acl_options *options)
 
 /* --- Showing ------------------------------------------------------------------------------ */
 
+/* Only a dry run that removes rights shows the last column. */
 static const struct column columns[] = {{"USER", "username"},     {"POLICY", "policyType"},
                                         {"RESOURCE", "resource"}, {"DECISION", "decision"},
                                         {"ACTIONS", "actions"},   {"SOURCES", "sourceIps"},
-                                        {"GROUPS", "groups"}};
+                                        {"GROUPS", "groups"},     {"REMOVED", "removed"}};
 
 static void add_rows(const struct cli *cli, const json_t *user, json_t *rows)
 {
@@ -124,7 +128,7 @@ static void keep_named(json_t *rows, const struct acl_options *options, char **r
 static void print_rows(struct cli *cli, json_t *rows)
 {
     output_sort(rows, columns, 4);
-    output_rows(cli, rows, columns, OUTPUT_COUNT(columns));
+    output_rows(cli, rows, columns, OUTPUT_COUNT(columns) - 1);
 }
 
 static enum cli_exit run_list(struct cli *cli, const void *opaque, char **arguments)
@@ -213,78 +217,158 @@ static bool covers(const json_t *entry, const json_t *earlier)
     return covered;
 }
 
-/* Appends a user's policy entries to `rows` if the group's leader would replace them with a new
- * entry for the same resource, as Apache and releases before 0.4 do. Failures are ignored; the
- * change itself will report them. */
-static void read_replaceable(const struct cli *cli, const struct broker_data *group,
-                             struct slice subject, json_t *rows)
+/* A grant or a deny. */
+struct change {
+    const struct acl_options *options;
+    const char *user;
+    char **resources;
+    const json_t *acl;
+    const json_t *entry; /* Stands for all new entries, which differ only in their resources. */
+    json_t *removed;     /* The rights that it removes, by broker group, where they are known. */
+};
+
+/* Returns a new array of the user's entries for the named resources, or NULL. Sets *replaces if the
+ * group's leader keeps one entry per resource, as Apache and releases before 0.4 do. Failures are
+ * ignored; the change itself will report them. */
+static json_t *read_earlier(const struct cli *cli, const struct broker_data *group,
+                            const struct change *change, bool *replaces)
 {
     struct cli quiet = cli_quiet(cli);
     struct command request;
     struct cli_reply reply = {0};
+    json_t *rows = NULL;
     quiet.json = true; // In JSON mode, add_rows() keeps actions and sources as arrays.
     quiet.timeout_ms = cli->timeout_ms < PROBE_MS ? cli->timeout_ms : PROBE_MS;
     command_init_request(&request, REQUEST_RAFTMQ_ROSTER, 1);
-    bool replaces = call_leader(&quiet, group, &request, &reply) == CLI_OK &&
-                    reply.command.code == RESPONSE_REQUEST_CODE_NOT_SUPPORTED;
+    bool responds = call_leader(&quiet, group, &request, &reply) == CLI_OK;
+    *replaces = responds && reply.command.code == RESPONSE_REQUEST_CODE_NOT_SUPPORTED;
     command_init_request(&request, REQUEST_AUTH_GET_ACL, 1);
-    command_add(&request, "subject", subject);
-    if (replaces && ask_leader(&quiet, group, &request, &reply) == CLI_OK) {
-        json_t *acl = json_parse(reply.command.body);
+    command_add(&request, "subject", json_get_text(change->acl, "subject"));
+    if (responds && ask_leader(&quiet, group, &request, &reply) == CLI_OK) {
+        json_auto_t *acl = json_parse(reply.command.body);
+        rows = json_array();
         add_rows(&quiet, acl, rows);
-        json_decref(acl);
+        keep_named(rows, change->options, change->resources);
     }
     cli_reply_close(&reply);
+    return rows;
 }
 
-/* Fails if a new entry would replace a broader deny on a broker that keeps one entry per resource.
- * `entry` stands for all new entries, which differ only in their resources. */
-static enum cli_exit check_denies_stay(struct cli *cli, const struct acl_options *options,
-                                       char **resources, struct slice subject, const json_t *entry)
+/* Fills change->removed, before the cluster record can carry the change from one broker group to
+ * the next. Fails if a new entry would replace a broader deny on a broker that keeps one entry per
+ * resource. */
+static enum cli_exit survey(struct cli *cli, const struct change *change)
 {
     struct fan_out fan;
     struct cli quiet = cli_quiet(cli);
-    json_t *rows = json_array();
     enum cli_exit code = CLI_OK;
-    fan_open(&quiet, &fan, options->broker);
+    fan_open(&quiet, &fan, change->options->broker);
     FAN_OUT(group, &fan)
     {
-        read_replaceable(cli, group, subject, rows);
-    }
-    keep_named(rows, options, resources);
-    for (size_t i = 0; code == CLI_OK && i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        if (strcmp(json_member_word(row, "decision"), "Deny") == 0 && !covers(entry, row)) {
-            code = cli_fail(cli, CLI_FAILED,
-                            "this would lift the deny for %s, because a broker of another kind or "
-                            "release keeps one entry per resource; name all denied actions and "
-                            "sources too, or run `raftmq acl revoke` first",
-                            json_member_word(row, "resource"));
+        bool replaces;
+        json_auto_t *rows = read_earlier(cli, group, change, &replaces);
+        json_auto_t *removed = json_array();
+        for (size_t i = 0; code == CLI_OK && !change->options->add && i < json_array_size(rows);
+             i++) {
+            const json_t *row = json_array_get(rows, i);
+            removed_rights_find(row, change->entry, replaces, removed);
+            if (replaces && strcmp(json_member_word(row, "decision"), "Deny") == 0 &&
+                !covers(change->entry, row)) {
+                code =
+                    cli_fail(cli, CLI_FAILED,
+                             "this would lift the deny for %s, because a broker of another kind or "
+                             "release keeps one entry per resource; name all denied actions and "
+                             "sources too, or run `raftmq acl revoke` first",
+                             json_member_word(row, "resource"));
+            }
+        }
+        if (rows != NULL) {
+            json_object_setn(change->removed, (const char *)group->name.data, group->name.size,
+                             removed);
         }
     }
-    json_decref(rows);
     fan_close(&fan);
     return code;
 }
 
-static enum cli_exit send_entries(struct cli *cli, const struct acl_options *options,
-                                  char **arguments, const json_t *acl)
+/* Returns a new array of the rights that any broker group removes on `resource`, or on all
+ * resources if that is NULL. */
+static json_t *removed_on(const struct change *change, const char *resource)
+{
+    json_t *found = json_array();
+    const char *group;
+    json_t *rights;
+    json_object_foreach(change->removed, group, rights)
+    {
+        for (size_t i = 0; i < json_array_size(rights); i++) {
+            json_t *right = json_array_get(rights, i);
+            if (resource == NULL || same_resource(json_member_word(right, "resource"), resource)) {
+                removed_rights_add(found, right);
+            }
+        }
+    }
+    return found;
+}
+
+static json_t *shown(const struct cli *cli, json_t *rights)
+{
+    return cli->json ? json_incref(rights) : removed_rights_text(rights);
+}
+
+static enum cli_exit preview_entries(struct cli *cli, const struct change *change,
+                                     struct command *request)
+{
+    json_t *rows = json_array();
+    bool removes = false;
+    char *body = json_dumps(change->acl, JSON_COMPACT);
+    request->body = slice_text(body);
+    enum cli_exit code = rehearse(cli, change->options->broker, change->user, request, rows);
+    keep_named(rows, change->options, change->resources);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        json_auto_t *rights =
+            json_equal(json_object_get(row, "decision"), json_object_get(change->entry, "decision"))
+                ? removed_on(change, json_member_word(row, "resource"))
+                : json_array();
+        if (json_array_size(rights) > 0) { // Other rows equal those of `acl list`.
+            removes = true;
+            json_object_set_new(row, "removed", shown(cli, rights));
+        }
+    }
+    output_sort(rows, columns, 4);
+    output_changes(cli, rows, columns, OUTPUT_COUNT(columns) - !removes);
+    free(body);
+    return code;
+}
+
+static enum cli_exit send_entries(struct cli *cli, const struct change *change)
 {
     struct command request;
     command_init_request(&request, REQUEST_AUTH_CREATE_ACL, 1);
-    command_add(&request, "subject", json_get_text(acl, "subject"));
-    if (!cli->dry_run) {
-        return users_change(cli, options->broker, &request, acl);
+    command_add(&request, "subject", json_get_text(change->acl, "subject"));
+    if (cli->dry_run) {
+        return preview_entries(cli, change, &request);
     }
-    json_t *rows = json_array();
-    char *body = json_dumps(acl, JSON_COMPACT);
-    request.body = slice_text(body);
-    enum cli_exit code = rehearse(cli, options->broker, arguments[0], &request, rows);
-    keep_named(rows, options, arguments + 2);
-    output_sort(rows, columns, 4);
-    output_changes(cli, rows, columns, OUTPUT_COUNT(columns));
-    free(body);
-    return code;
+    json_auto_t *cells = json_object();
+    const char *group;
+    json_t *rights;
+    json_object_foreach(change->removed, group, rights)
+    {
+        json_object_set_new(cells, group, shown(cli, rights));
+    }
+    return users_change_removing(cli, change->options->broker, &request, change->acl, cells);
+}
+
+static void warn_of_replacement(struct cli *cli, const struct change *change)
+{
+    json_auto_t *rights = removed_on(change, NULL);
+    json_auto_t *text = removed_rights_text(rights);
+    if (json_is_string(text)) {
+        fflush(cli->out);
+        cli_fail(cli, CLI_OK, "warning: this grant replaces an earlier one, and %s %s%s",
+                 cli->dry_run ? "would remove" : "removes", json_string_value(text),
+                 cli_hint(cli, "; `raftmq acl grant --add` adds rights and removes none"));
+    }
 }
 
 static enum cli_exit put(struct cli *cli, const struct acl_options *options, char **arguments,
@@ -309,14 +393,25 @@ static enum cli_exit put(struct cli *cli, const struct acl_options *options, cha
     }
     buf_printf(&subject, "User:%s", arguments[0]);
     json_auto_t *acl =
-        json_pack("{s:o, s:[{s:s, s:o}]}", "subject", json_slice(buf_slice(&subject)), "policies",
-                  "policyType", policy_type(options), "entries", entries);
-    enum cli_exit code = check_denies_stay(cli, options, arguments + 2, buf_slice(&subject),
-                                           json_array_get(entries, 0));
+        json_pack("{s:o, s:[{s:s, s:o}]}", "subject", json_slice(buf_slice(&subject)),
+                  options->add ? ADDED_POLICIES : "policies", "policyType", policy_type(options),
+                  "entries", entries);
+    json_auto_t *removed = json_object();
+    const struct change change = {.options = options,
+                                  .user = arguments[0],
+                                  .resources = arguments + 2,
+                                  .acl = acl,
+                                  .entry = json_array_get(entries, 0),
+                                  .removed = removed};
+    enum cli_exit code = survey(cli, &change);
     if (code != CLI_OK) {
         return code;
     }
-    return send_entries(cli, options, arguments, acl);
+    code = send_entries(cli, &change);
+    if ((code == CLI_OK || code == CLI_UNREACHABLE) && strcmp(decision, "Allow") == 0) {
+        warn_of_replacement(cli, &change);
+    }
+    return code;
 }
 
 static enum cli_exit run_grant(struct cli *cli, const void *options, char **arguments)
@@ -374,7 +469,10 @@ static enum cli_exit run_revoke(struct cli *cli, const void *opaque, char **argu
     return code;
 }
 
+/* `acl deny` has all but the first. */
 static const struct cli_flag put_flags[] = {
+    {'a', "add", CLI_SWITCH, NULL, "keep the rights that the user already has on these resources",
+     offsetof(struct acl_options, add), 0, 0},
     {'s', "source", CLI_LIST, "IP[/BITS][,...]",
      "only for clients at these IPv4 addresses (repeatable)", offsetof(struct acl_options, sources),
      0, 0},
@@ -410,9 +508,9 @@ const struct cli_command acl_commands[] = {
         .notes =
             "ACTIONS: Pub, Sub, Create, Update, Delete, Get, List or All, separated by commas.\n"
             "RESOURCE: Topic:NAME, Group:NAME, Cluster:NAME or *. A NAME may end with *.\n"
-            "It replaces an earlier grant for the same resource, and lifts a deny for that "
-            "resource\n"
-            "only for these actions and sources.\n",
+            "Without --add, it replaces an earlier grant for the same resource, and names the\n"
+            "rights that this removes. Brokers of earlier releases reject --add.\n"
+            "It lifts a deny for the resource only for these actions and sources.\n",
         .flags = put_flags,
         .options_size = sizeof(struct acl_options),
         .arguments_min = 3,
@@ -426,7 +524,7 @@ const struct cli_command acl_commands[] = {
         .arguments = "USER ACTIONS RESOURCE...",
         .summary = "Make an exception to a broader grant",
         .notes = "It adds to the user's entries for the same resource.\n",
-        .flags = put_flags,
+        .flags = put_flags + 1,
         .options_size = sizeof(struct acl_options),
         .arguments_min = 3,
         .arguments_max = ARGUMENTS_MAX,

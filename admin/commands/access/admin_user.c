@@ -247,7 +247,8 @@ const struct cli_command user_commands[] = {
         .verb = "create",
         .arguments = "NAME",
         .summary = "Create a user on every broker group",
-        .notes = "A new user is normal and enabled, and may do nothing until `raftmq acl grant`.\n",
+        .notes = "A new user is normal and enabled, and may do nothing until `raftmq acl grant "
+                 "--add`.\n",
         .flags = put_flags,
         .options_size = sizeof(struct user_options),
         .arguments_min = 1,

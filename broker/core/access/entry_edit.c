@@ -186,9 +186,10 @@ static unsigned restrict_entry(json_t *kept, const json_t *earlier, const json_t
     return 0;
 }
 
-const char *entries_combine(json_t *entries, const json_t *entry)
+static const char *combine(json_t *entries, const json_t *entry, bool adds)
 {
     json_t *kept = json_array();
+    json_t *joined = NULL; // An earlier Allow entry that takes the new actions.
     unsigned actions = entry_actions(entry);
     bool fits = true;
     for (size_t i = 0; fits && i < json_array_size(entries); i++) {
@@ -199,14 +200,31 @@ const char *entries_combine(json_t *entries, const json_t *entry)
             actions |= restrict_entry(kept, earlier, entry);
         } else if (entry_denies(earlier)) {
             fits = lift(kept, earlier, entry);
+        } else if (adds) {
+            bool alike = json_equal(json_object_get(earlier, "sourceIps"),
+                                    json_object_get(entry, "sourceIps"));
+            keep(kept, earlier, alike ? 0 : entry_actions(earlier));
+            actions |= alike ? entry_actions(earlier) : 0;
+            joined = alike ? earlier : joined;
         }
         fits &= json_array_size(kept) < ACL_ENTRIES_MAX;
     }
-    keep(kept, entry, actions);
+    // Prefer the entry that already spells these actions, perhaps as "All".
+    keep(kept, joined != NULL && entry_actions(joined) == actions ? joined : entry, actions);
     json_array_clear(entries);
     json_array_extend(entries, kept);
     json_decref(kept);
     return fits ? NULL
                 : "the result needs more than 1024 entries, or a Deny with more than 64 networks; "
                   "revoke a resource's entries first";
+}
+
+const char *entries_combine(json_t *entries, const json_t *entry)
+{
+    return combine(entries, entry, false);
+}
+
+const char *entries_extend(json_t *entries, const json_t *entry)
+{
+    return combine(entries, entry, true);
 }

@@ -30,5 +30,7 @@ void denies_lift(json_t *denies, const json_t *allow);
  * with resources in canonical spelling. Returns NULL, or a static error text; after an error the
  * array is partly edited. */
 const char *entries_combine(json_t *entries, const json_t *entry);
+/* The same, except that an Allow entry leaves the earlier Allow entries in force. */
+const char *entries_extend(json_t *entries, const json_t *entry);
 
 #endif

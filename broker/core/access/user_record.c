@@ -4,6 +4,7 @@
 #include "broker/core/access/policy.h"
 #include "broker/machine/items/users.h"
 #include "common/remoting/body_json.h"
+#include "common/remoting/security/added_policies.h"
 
 json_t *user_record_parse(struct slice text)
 {
@@ -135,8 +136,11 @@ static void remove_entry(json_t *entries, const json_t *resource)
     }
 }
 
-static const char *add_entries(json_t *record, const json_t *policies, bool replaces)
+/* Without `combine`, the new entries replace all earlier ones for their resources. */
+static const char *add_entries(json_t *record, const json_t *policies,
+                               const char *(*combine)(json_t *entries, const json_t *entry))
 {
+    bool replaces = combine == NULL;
     struct arena arena = {0};
     struct acl_user decoded = {0};
     const char *error = acl_policies_decode(policies, &arena, &decoded);
@@ -157,7 +161,7 @@ static const char *add_entries(json_t *record, const json_t *policies, bool repl
             if (replaces) {
                 json_array_append(entries, entry);
             } else {
-                error = entries_combine(entries, entry);
+                error = combine(entries, entry);
             }
             json_decref(entry);
         }
@@ -168,12 +172,17 @@ static const char *add_entries(json_t *record, const json_t *policies, bool repl
 
 const char *user_record_grant(json_t *record, const json_t *policies)
 {
-    return add_entries(record, policies, false);
+    return add_entries(record, policies, entries_combine);
+}
+
+const char *user_record_extend(json_t *record, const json_t *policies)
+{
+    return add_entries(record, policies, entries_extend);
 }
 
 const char *user_record_replace(json_t *record, const json_t *policies)
 {
-    return add_entries(record, policies, true);
+    return add_entries(record, policies, NULL);
 }
 
 const char *user_record_revoke(json_t *record, struct slice type, struct slice resource)
@@ -205,6 +214,7 @@ void user_record_summarize(struct slice body, struct buf *out)
     json_t *summary = json_object();
     user_record_update(summary, given);
     copy_member(summary, given, "policies", "", "");
+    copy_member(summary, given, ADDED_POLICIES, "", "");
     if (json_object_get(summary, "password") != NULL) {
         json_object_set_new(summary, "password", json_string("(hidden)"));
     }

@@ -21,6 +21,8 @@ void user_record_update(json_t *record, const json_t *info);
 /* Adds the entries of `policies`, and combines each with the existing ones as entry_edit.h
  * describes. */
 const char *user_record_grant(json_t *record, const json_t *policies);
+/* The same, but it keeps all that the user is already allowed. */
+const char *user_record_extend(json_t *record, const json_t *policies);
 /* Add entries in place of all earlier ones for the same resources in the same policy. */
 const char *user_record_replace(json_t *record, const json_t *policies);
 

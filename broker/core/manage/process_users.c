@@ -19,6 +19,7 @@
 #include "common/remoting/cluster/rehearsal.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/security/added_policies.h"
 
 #include <stdlib.h>
 
@@ -125,6 +126,14 @@ static const char *create(struct edit *edit)
                  : "the user exists with another password, type or status; update it instead";
 }
 
+/* Returns the policies of a grant that only adds rights; NULL for any other request. */
+static const json_t *added_policies(const struct edit *edit)
+{
+    return edit->command->code == REQUEST_AUTH_CREATE_ACL
+               ? json_object_get(edit->given, ADDED_POLICIES)
+               : NULL;
+}
+
 static const char *apply_edit(const struct command *command, struct edit *edit)
 {
     static const char unknown[] = "the user does not exist";
@@ -157,6 +166,9 @@ static const char *apply_edit(const struct command *command, struct edit *edit)
     if (command->code == REQUEST_AUTH_UPDATE_USER) {
         user_record_update(edit->record, edit->given);
         return NULL;
+    }
+    if (added_policies(edit) != NULL) {
+        return user_record_extend(edit->record, added_policies(edit));
     }
     // Creating an ACL adds to a resource's entries. Updating an ACL (as in RocketMQ) and
     // RAFTMQ_PUT_USER replace them.
@@ -209,6 +221,8 @@ static void stamp_named(const struct edit *edit, json_t *stamps, uint64_t stamp)
             user_stamp_raise(stamps, "Default", NULL, stamp);
         }
         json_decref(resource);
+    } else if (added_policies(edit) != NULL) {
+        user_record_replace(named, added_policies(edit));
     } else if (is_about_policies(code)) {
         user_record_replace(named, json_object_get(edit->given, "policies"));
     } else {

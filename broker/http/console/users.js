@@ -24,7 +24,7 @@ const rightTable = (rights, ...more) => table(rights, [
 /** @param {User[]} users */
 const grantButton = (users) => actionButton(t`Grant`, {
   title: t`Grant a right`, style: "primary",
-  effect: t`The entry replaces the user's earlier one for the same resource.`,
+  effect: t`Allow adds to the user's rights. Deny takes away only the actions that it names.`,
   fields: () => [
     suggest(t`User`, "user", [...new Set(users.map(({ username }) => username))]),
     suggest(t`Resource`, "resource", ["Topic:", "Group:", "Cluster:*"], t`Topic:orders or Group:billing-*`),
@@ -32,7 +32,7 @@ const grantButton = (users) => actionButton(t`Grant`, {
     field(t`Decision#right`, select("verb", t`Decision#right`, [["grant", t`Allow`], ["deny", t`Deny, as an exception`]])),
     field(t`Only from these addresses (optional)`, h("input", { name: "source", placeholder: "10.0.0.0/8" })),
   ],
-  run: ({ verb, source, ...entry }) => post(`acl/${verb}`, { ...entry, source: source || undefined })
+  run: ({ verb, source, ...entry }) => post(`acl/${verb}`, { ...entry, source: source || undefined, add: verb === "grant" || undefined })
     .then(() => t`The rights of ${entry.user} were changed.`),
 });
 

@@ -100,13 +100,13 @@ export const APPLICATION_FINDINGS = {
     "[在应用中启用 TLS，例如 Java 的 -Dtls.enable=true。{plain}][为它配置由 tls.server.trustCertPath 中的 CA 签发且未过期的证书。{uncertified}]如果启用了访问控制，请为应用配置某个用户的 AccessKey 和 SecretKey。"],
   "access-denied": [
     "[{users} 的 ]{count} 个请求因缺少对[主题 {topic} ][消费者组 {group} ]的 {rights} 权限被拒绝[；客户端：{clients}]",
-    "更正名称，或运行[ `raftmq acl grant USER ACTIONS Topic:{topic}`][ `raftmq acl grant USER ACTIONS Group:{group}`]。它会替换之前的授权，因此 ACTIONS 须包含 {rights} 以及该用户在此已有的权限。"],
+    "更正名称，或运行[ `raftmq acl grant --add USER ACTIONS Topic:{topic}`][ `raftmq acl grant --add USER ACTIONS Group:{group}`]，其中 ACTIONS 为 {rights}。"],
   "trace-denied": [
     "因缺少对主题 {topic} 的 {rights} 权限，[{users} 的]消息轨迹丢失[；客户端：{clients}]",
-    "运行 `raftmq acl grant USER Pub Topic:{topic}`，或在应用中关闭消息轨迹。"],
+    "运行 `raftmq acl grant --add USER Pub Topic:{topic}`，或在应用中关闭消息轨迹。"],
   "reply-denied": [
     "因缺少对主题 {topic} 的 {rights} 权限，[{users} 的]应答被拒绝，对应的请求会超时[；客户端：{clients}]",
-    "运行 `raftmq acl grant USER Pub Topic:{topic}`。"],
+    "运行 `raftmq acl grant --add USER Pub Topic:{topic}`。"],
   "producer-group-shared": [
     "生产者组 {producerGroup} 对 {topics} 上的 {count} 个事务回查结果不一致：不向该主题发送消息的生产者返回回滚，另一个返回提交[；客户端：{clients}]",
     "为每个服务使用单独的生产者组。如果它们是同一个服务，请让回查逻辑在本地事务可能仍在执行时返回未知。"],

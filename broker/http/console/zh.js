@@ -649,7 +649,7 @@ export const TEXTS = {
   "Rights": "权限",
   "Status": "状态",
   "Super": "超级用户",
-  "The entry replaces the user's earlier one for the same resource.": "此条目将替换该用户对同一资源的原有条目。",
+  "Allow adds to the user's rights. Deny takes away only the actions that it names.": "“允许”在用户已有权限的基础上追加；“拒绝”只取消所列的操作。",
   "The entry was removed.": "条目已移除。",
   "The rights of {} were changed.": "已修改 {0} 的权限。",
   "The user is locked out, and keeps its rights.": "该用户将无法访问，其权限保留。",

@@ -232,7 +232,7 @@ class OddValues(OnOneNode):
             "offset/reset": "group topic time earliest latest offset queue broker",
             "txn/resolve": "action state key before",
             "message/send": "topic body tag keys property",
-            "acl/grant": "user actions resource source", "quota/set": "limit topic",
+            "acl/grant": "user actions resource source add", "quota/set": "limit topic",
             "config/set": "key value", "group/create": "group attributes",
             "dlq/replay": "group letter broker topic key all max"}
         usual = {"topic": "T", "group": "odd", "key": "k", "time": "1", "broker": "broker-a",

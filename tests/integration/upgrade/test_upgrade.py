@@ -286,6 +286,8 @@ class FromThirdRelease(Upgrade, unittest.TestCase):
         for line in ("deny limited Pub topic:T", "deny limited Pub Topic:T --dry-run",
                      "grant limited Get Topic:U Topic:T", "deny limited Sub Topic:T -s 10.0.0.1"):
             self.assertIn("would lift", cluster.cli("acl", *line.split(), expect=1))
+        cluster.cli("acl", "grant", "--add", "limited", "Get", "Topic:*", expect=1)
+        self.assertIn("Pub,Sub", cluster.cli("acl", "list", "limited"))
         for line in ("deny limited Pub Topic:T --default", "deny limited pub,sub Topic:T",
                      "grant limited All Topic:T"):
             cluster.cli("acl", *line.split())

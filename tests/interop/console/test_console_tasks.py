@@ -174,6 +174,7 @@ class Tasks(unittest.TestCase):
         shop = self.enterContext(Signed(
             self.cluster.address(self.cluster.wait_leader("broker-b"), "broker-b"), "shop"))
         self.assertFalse(shop.allowed(Request.GET_TOPIC_STATS_INFO, {"topic": "orders"}))
+        self.cluster.cli("acl", "grant", "shop", "Sub", "Topic:orders")
         self.visit("overview")
         self.click("Users and rights", "link")
         self.click("Grant a right")
@@ -181,7 +182,7 @@ class Tasks(unittest.TestCase):
             self.type(label, text)
         self.capture("dialog-grant")
         self.confirm("Grant")
-        self.see("Topic:orders", "tr:has-text('shop')")
+        self.see("Pub, Sub, Get", "tr:has-text('shop')")
         self.assertTrue(shop.allowed(Request.GET_TOPIC_STATS_INFO, {"topic": "orders"}))
 
     def test_watch_a_replica_move(self):

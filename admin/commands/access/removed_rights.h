@@ -1,0 +1,22 @@
+/* The rights that a new policy entry takes from a user's Allow entries for the same resource. Pure.
+ *
+ * A removed right is an object with `resource`, `actions` and `sourceIps` (empty for any address).
+ * It has `exceptSourceIps` if some addresses keep the right. */
+#ifndef ADMIN_COMMANDS_ACCESS_REMOVED_RIGHTS_H
+#define ADMIN_COMMANDS_ACCESS_REMOVED_RIGHTS_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+/* Adds to the array `removed` the rights that `entry` takes from `earlier`. With `replaces`, the
+ * broker keeps one entry per resource, so a Deny takes everything. */
+void removed_rights_find(const json_t *earlier, const json_t *entry, bool replaces,
+                         json_t *removed);
+
+/* Adds a right, which it borrows, to an array that does not have it yet. */
+void removed_rights_add(json_t *removed, json_t *right);
+
+/* Returns a new text such as "Pub,Sub on Topic:Orders", or JSON null for no rights. */
+json_t *removed_rights_text(const json_t *removed);
+
+#endif
