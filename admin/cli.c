@@ -6,6 +6,7 @@
 #include "admin/format/output_version.h"
 #include "admin/format/time_text.h"
 #include "admin/profile.h"
+#include "admin/profile_advice.h"
 #include "client/include/raftmq.h"
 #include "common/base/buf.h"
 #include "common/base/decimal.h"
@@ -18,8 +19,6 @@
 #include <string.h>
 
 enum { TIMEOUT_DEFAULT_MS = 5000, TIMEOUT_MAX_MS = 600000 };
-
-#define NAMESERVERS_DEFAULT "127.0.0.1:9876"
 
 const struct cli_flag cli_common_flags[] = {
     {'n', "namesrv", CLI_TEXT, "HOST[:PORT][,...]",
@@ -144,7 +143,8 @@ static const char *denial_remedy(const struct cli *cli)
 {
     return cli->credentials.access_key.size == 0
                ? "Give --credentials FILE, set RAFTMQ_CREDENTIALS_FILE, or use a profile."
-               : "Check the credentials, and the user's rights with `raftmq acl list`.";
+               : "Check the credentials, and the user's rights with `raftmq acl list`. "
+                 "`raftmq acl grant --add` adds a right.";
 }
 
 enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *format, ...)
@@ -494,6 +494,9 @@ static enum cli_exit execute_connected(struct cli *cli, struct invocation *call)
     enum cli_exit code = common_apply(cli, &call->common, &arena);
     code = code == CLI_OK ? cli_connect(cli) : code;
     if (code == CLI_OK) {
+        if (!call->dry_run) {
+            profile_tell_used(cli, call->command, call->common.profile);
+        }
         cli->denial = &denial;
         cli->texts = &arena;
         code = execute(cli, call);
