@@ -28,6 +28,7 @@ struct name_list {
     size_t held_at;
     bool holding;
     bool after_cr;
+    bool titled; /* The first row is one cell with spaces, which may be the title of a table. */
     int64_t line;
     int64_t open_quote; /* The line of a quote that the input does not close, or 0. */
     char separators[4];
@@ -382,6 +383,7 @@ static enum cli_exit read_header(struct name_list *list, const char *wanted)
         return cli_fail(list->cli, CLI_OK, "line %lld is a header; reading column %lld, \"%s\"",
                         (long long)line, (long long)list->column, buf_text(&list->name));
     }
+    list->titled = list->width == 1 && strchr(buf_text(&list->name), ' ') != NULL;
     rewind_row(list, line, list->separators[0]);
     return CLI_OK;
 }
@@ -428,6 +430,8 @@ bool name_list_next(struct name_list *list, struct listed_name *name, enum cli_e
     } else if (filled > list->width) {
         // An unquoted separator, such as that of 1,79E+18, has split or shifted the cells.
         name->flaw = "the row has more columns than the first";
+    } else if (list->titled && strpbrk(name->text, ",;") != NULL && !is_scientific(name->text)) {
+        name->flaw = "the row has columns; remove the title above the table";
     }
     return true;
 }

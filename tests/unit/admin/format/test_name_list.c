@@ -72,6 +72,7 @@ static void exports_are_read(void **state)
         {"sep=|\na|b\n", "2", "2:b end", NULL},
         {"1,79E+18\n1.79E+18\n2e+18\n2E18\n", NULL,
          "1:1,79E+18!spreadsheet 2:1.79E+18!spreadsheet 3:2e+18!spreadsheet 4:2E18 end", NULL},
+        {"My report\nkey,sum\na,1\n", NULL, "1:My report!has 2:key,sum!row 3:a,1!row end", NULL},
         {"a,1\n1,79E+18,1\n", "1", "1:a 2:1!row end", NULL},
         {"1,NULL\n2,\\N\n3,\n4\n", "2", "1:NULL!database 2:\\N!database 3:!cell 4:!row end", NULL},
         {"a b\n\x1B[m\nx\xFF\n\"c\nd\"\n\xC3\xA9\n", NULL,
