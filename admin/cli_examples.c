@@ -65,7 +65,6 @@ static const struct {
     {"leader transfer", "--undo"},
     {"txn list", "--topic transfers"},
     {"txn show", "broker-a:4096"},
-    {"txn show", "order-17"},
     {"txn commit", "broker-a:4096"},
     {"txn rollback", "broker-a:4096"},
     {"txn recheck", "broker-a:4096"},

@@ -128,7 +128,8 @@ def test_an_ambiguous_name_changes_nothing(cluster):
         assert f"Payments/{A}/1@0, Payments/{B}/1@0" in run(cluster, *words, expect=1)
 
 
-@pytest.mark.parametrize("key", ["order:17", "shop:1:2", f"{A}:1", f"{A}:0:99", "a/b/1@2", "0" * 32])
+@pytest.mark.parametrize("key", ["order:17", "shop:1:2", f"{A}:1",
+                                 f"{A}:0:99", "a/b/1@2", "0" * 32])
 def test_a_key_may_look_like_a_place(cluster, key):
     names = half(cluster, key, {})
     assert shown(cluster, "txn", "show", key)["id"] == names["position"]
