@@ -1,9 +1,12 @@
 #include "admin/cluster/dead_letters.h"
 
+#include "admin/format/output.h"
 #include "common/base/decimal.h"
+#include "common/base/min_max.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 
@@ -21,6 +24,7 @@ enum {
 static enum cli_exit add_queues(struct cli *cli, const struct broker_data *broker,
                                 const struct name *group, struct letter_queues *out);
 static enum cli_exit read_mark(struct cli *cli, struct letter_queue *queue);
+static enum cli_exit read_discarded(struct cli *cli, struct letter_queue *queue);
 static enum cli_exit store_mark(struct cli *cli, const struct letter_queue *queue, int64_t mark,
                                 int32_t *code);
 static enum cli_exit create_group(struct cli *cli, const struct broker_data *broker);
@@ -30,6 +34,9 @@ static enum cli_exit find_copy(struct cli *cli, const struct letter_queue *queue
 
 void letter_queues_close(struct letter_queues *queues)
 {
+    for (size_t i = 0; i < queues->count; i++) {
+        json_decref(queues->queues[i].discarded);
+    }
     free(queues->queues);
     *queues = (struct letter_queues){0};
 }
@@ -54,7 +61,9 @@ enum cli_exit letter_queues_find(struct cli *cli, struct fan_out *fan, const cha
     {
         size_t before = out->count;
         enum cli_exit code = add_queues(cli, broker, &name, out);
-        out->count = code == CLI_OK ? out->count : before;
+        while (code != CLI_OK && out->count > before) {
+            json_decref(out->queues[--out->count].discarded);
+        }
         fan_note(fan, code);
     }
     fan_end(fan, "its dead letters are left out");
@@ -92,7 +101,11 @@ static enum cli_exit add_queues(struct cli *cli, const struct broker_data *broke
         queue.first = stats.entries[i].offset_min;
         queue.next = stats.entries[i].offset_max;
         code = read_mark(cli, &queue);
-        out->queues[out->count++] = queue;
+        out->queues[out->count] = queue;
+        if (code == CLI_OK && queue.mark < queue.next) {
+            code = read_discarded(cli, &out->queues[out->count]);
+        }
+        out->count++;
     }
     body_close(&body);
     cli_reply_close(&reply);
@@ -188,6 +201,70 @@ static enum cli_exit create_group(struct cli *cli, const struct broker_data *bro
     enum cli_exit code = ask_leader(cli, broker, &request, &reply);
     cli_reply_close(&reply);
     buf_close(&body);
+    return code;
+}
+
+/* --- Discarded letters -------------------------------------------------------------------- */
+
+/* Apache and earlier releases reject the request, in various ways, and have no such letters. */
+static enum cli_exit read_discarded(struct cli *cli, struct letter_queue *queue)
+{
+    struct command request;
+    struct buf scratch = {0};
+    struct cli_reply reply = {0};
+    struct cli quiet = cli_quiet(cli);
+    begin_mark(queue, REQUEST_RAFTMQ_TRAIL, &scratch, &request);
+    enum cli_exit code = call_leader(&quiet, queue->broker, &request, &reply);
+    if (code != CLI_OK) {
+        code = call_leader(cli, queue->broker, &request, &reply); // Again, to report the failure.
+    }
+    if (code == CLI_OK && reply.command.code == RESPONSE_SUCCESS) {
+        json_t *trail = json_parse(reply.command.body);
+        queue->discarded = json_incref(
+            json_object_get(json_array_get(json_object_get(trail, "queues"), 0), "gaps"));
+        json_decref(trail);
+    } else if (code == CLI_OK && reply.command.code != RESPONSE_REQUEST_CODE_NOT_SUPPORTED &&
+               reply.command.code != RESPONSE_NO_PERMISSION) {
+        code = cli_refused(cli, queue->broker->name, &reply.command);
+    }
+    cli_reply_close(&reply);
+    buf_close(&scratch);
+    return code;
+}
+
+int64_t letter_queue_discarded(const struct letter_queue *queue, int64_t from, int64_t to)
+{
+    int64_t count = 0;
+    for (size_t i = 0; i < json_array_size(queue->discarded); i++) {
+        const json_t *gap = json_array_get(queue->discarded, i);
+        count += i64_max(0, i64_min(to, json_member_number(gap, "to")) -
+                                i64_max(from, json_member_number(gap, "from")));
+    }
+    return count;
+}
+
+enum cli_exit letter_queue_discard(struct cli *cli, const struct letter_queue *queue, int64_t from,
+                                   int64_t to, bool *recorded)
+{
+    struct command request;
+    struct buf scratch = {0};
+    struct cli_reply reply = {0};
+    enum cli_exit code = CLI_OK;
+    *recorded = queue->discarded != NULL;
+    if (*recorded) {
+        buf_reserve(&scratch, 128);
+        begin_mark(queue, REQUEST_RAFTMQ_DISCARD_LETTERS, &scratch, &request);
+        command_add_i64(&request, "from", from, &scratch);
+        command_add_i64(&request, "to", to, &scratch);
+        code = call_leader(cli, queue->broker, &request, &reply);
+        *recorded = code == CLI_OK && reply.command.code == RESPONSE_SUCCESS;
+    }
+    if (code == CLI_OK && queue->discarded != NULL && !*recorded &&
+        reply.command.code != RESPONSE_REQUEST_CODE_NOT_SUPPORTED) {
+        code = cli_refused(cli, queue->broker->name, &reply.command);
+    }
+    cli_reply_close(&reply);
+    buf_close(&scratch);
     return code;
 }
 
@@ -313,8 +390,9 @@ void letter_key(const struct letter_queue *queue, const struct message *letter, 
 enum cli_exit letter_has_copy(struct cli *cli, const struct letter_queue *queue,
                               const struct message *letter, bool *found)
 {
-    *found = false;
-    enum cli_exit code = find_copy(cli, queue, letter, name_slice(&queue->retry), found);
+    *found = letter_queue_discarded(queue, letter->queue_offset, letter->queue_offset + 1) > 0;
+    enum cli_exit code =
+        *found ? CLI_OK : find_copy(cli, queue, letter, name_slice(&queue->retry), found);
     if (code == CLI_OK && !*found) {
         code = find_copy(cli, queue, letter, name_slice(&queue->topic), found);
     }

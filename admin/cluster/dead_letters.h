@@ -1,14 +1,15 @@
 /* Dead letters: the messages in %DLQ%group, and which of them are settled.
  *
- * Nothing is kept outside the brokers. Two things settle a letter, and both are in the log of the
+ * Nothing is kept outside the brokers. Three things settle a letter, and all are in the log of the
  * broker group that has it:
  *
  *   replayed  a copy of the letter names it (PROPERTY_DEAD_LETTER). The copy is found by the
  *             message's unique key; it is younger than the letter, so retention takes it later.
+ *   discarded the broker has a record of it, from feature level 8 on.
  *   mark      the offset of GROUP_DEAD_LETTERS in the queue: all letters below it are settled. It
  *             never goes back. Purging moves it; replaying moves it over letters that are replayed.
  *
- * All of it are plain requests, so it works against Apache RocketMQ too. */
+ * The other two need only plain requests, so they work against Apache RocketMQ too. */
 #ifndef ADMIN_CLUSTER_DEAD_LETTERS_H
 #define ADMIN_CLUSTER_DEAD_LETTERS_H
 
@@ -26,9 +27,10 @@ struct letter_queue {
     struct name topic; /* %DLQ%group */
     struct name retry; /* %RETRY%group */
     int32_t id;
-    int64_t first; /* The oldest letter that is still there. */
-    int64_t next;  /* One past the newest. */
-    int64_t mark;  /* In [first, next]: all letters below are settled. */
+    int64_t first;            /* The oldest letter that is still there. */
+    int64_t next;             /* One past the newest. */
+    int64_t mark;             /* In [first, next]: all letters below are settled. */
+    struct json_t *discarded; /* The gaps of RAFTMQ_TRAIL, or NULL. Owned by the letter_queues. */
 };
 
 struct letter_queues {
@@ -44,6 +46,13 @@ void letter_queues_close(struct letter_queues *queues);
 
 /* Settle all letters of a queue below an offset, unless that is so already; changes queue->mark. */
 enum cli_exit letter_queue_settle(struct cli *cli, struct letter_queue *queue, int64_t mark);
+
+/* Discards the letters [from, to), with a record of the user. Sets *recorded to false, and does
+ * nothing, if the broker keeps no such records. */
+enum cli_exit letter_queue_discard(struct cli *cli, const struct letter_queue *queue, int64_t from,
+                                   int64_t to, bool *recorded);
+/* Counts the discarded ones among the letters [from, to). */
+int64_t letter_queue_discarded(const struct letter_queue *queue, int64_t from, int64_t to);
 
 /* Walks through a queue. Zero it, then set queue and the range. */
 struct letter_reader {
@@ -69,7 +78,8 @@ bool letter_id_parse(const char *id, struct slice *broker, int32_t *queue, int64
  * to *key. */
 void letter_key(const struct letter_queue *queue, const struct message *letter, struct buf *key);
 
-/* Was a copy of this letter stored, in the retry topic or among the dead letters again? */
+/* Was a copy of this letter stored, in the retry topic or among the dead letters again? A discarded
+ * letter counts as having one, since it needs none. */
 enum cli_exit letter_has_copy(struct cli *cli, const struct letter_queue *queue,
                               const struct message *letter, bool *found);
 

@@ -1,7 +1,9 @@
 /* raftmq dlq: the commands, and which letters they are about. */
 #include "admin/commands/admin_dlq.h"
 
+#include "admin/cluster/messages/message_name.h"
 #include "admin/format/deadline.h"
+#include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/remoting/properties.h"
 
@@ -111,6 +113,37 @@ struct letter_queue *letter_queue_named(const struct letter_queues *queues, cons
     return NULL;
 }
 
+enum cli_exit letter_name_resolve(struct cli *cli, const char *group, const char *name,
+                                  char id[LETTER_ID_SIZE])
+{
+    struct name topic;
+    struct cli quiet = cli_quiet(cli);
+    json_t *original = NULL;
+    json_t *letter = NULL;
+    snprintf(id, LETTER_ID_SIZE, "%s", name);
+    if (letter_id_parse(name, &(struct slice){0}, &(int32_t){0}, &(int64_t){0}) ||
+        !topic_dead_letter_of(slice_text(group), &topic)) {
+        return CLI_OK;
+    }
+    // A letter has its message's id.
+    if (message_name_is_place(name) && message_at_name(&quiet, NULL, name, &original) == CLI_OK &&
+        strcmp(json_member_word(original, "topic"), topic.text) != 0) {
+        name = json_member_word(original, "id");
+    }
+    enum cli_exit code = message_find(&quiet, topic.text, name, &letter);
+    if (code != CLI_OK && code != CLI_NOT_FOUND) {
+        code = message_find(cli, topic.text, name, &letter); // Again, to report the failure.
+    }
+    if (letter != NULL) {
+        snprintf(id, LETTER_ID_SIZE, "%s:%lld:%lld", json_member_word(letter, "broker"),
+                 (long long)json_member_number(letter, "queue"),
+                 (long long)json_member_number(letter, "offset"));
+    }
+    json_decref(letter);
+    json_decref(original);
+    return code == CLI_NOT_FOUND ? CLI_OK : code;
+}
+
 const struct cli_command dlq_commands[] = {
     {
         .noun = "dlq",
@@ -153,6 +186,18 @@ const struct cli_command dlq_commands[] = {
         .arguments_min = 1,
         .arguments_max = ARGUMENTS_MAX,
         .run = run_dlq_replay,
+    },
+    {
+        .noun = "dlq",
+        .verb = "discard",
+        .arguments = "GROUP LETTER...",
+        .summary = "Discard single dead-letter messages, such as those settled by hand",
+        .notes = "They are no longer listed or replayed, and the broker records the user and the\n"
+                 "time. A LETTER is its name in `dlq show`, or its message's key or id.\n",
+        .arguments_min = 2,
+        .arguments_max = ARGUMENTS_MAX,
+        .run = run_dlq_discard,
+        .preview = run_dlq_discard,
     },
     {
         .noun = "dlq",

@@ -43,9 +43,15 @@ bool letter_selected(const struct letter_selection *selection, const struct mess
 struct letter_queue *letter_queue_named(const struct letter_queues *queues, const char *id,
                                         int64_t *offset);
 
+/* Writes the BROKER:QUEUE:OFFSET of the group's letter that has this name, or whose message has
+ * (message_name.h). A name that nothing has is copied. Failures are reported. */
+enum cli_exit letter_name_resolve(struct cli *cli, const char *group, const char *name,
+                                  char id[LETTER_ID_SIZE]);
+
 enum cli_exit run_dlq_list(struct cli *cli, const void *options, char **arguments);
 enum cli_exit run_dlq_show(struct cli *cli, const void *options, char **arguments);
 enum cli_exit run_dlq_replay(struct cli *cli, const void *options, char **arguments);
+enum cli_exit run_dlq_discard(struct cli *cli, const void *options, char **arguments);
 enum cli_exit run_dlq_purge(struct cli *cli, const void *options, char **arguments);
 
 #endif

@@ -1,4 +1,4 @@
-/* raftmq dlq replay and purge. */
+/* raftmq dlq replay, discard and purge. */
 #include "admin/cluster/replay.h"
 #include "admin/commands/admin_dlq.h"
 #include "admin/format/output.h"
@@ -6,6 +6,7 @@
 #include "common/remoting/codes.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 enum { MARK_EVERY = 32 }; /* Letters. */
 
@@ -127,6 +128,23 @@ static enum cli_exit check_names(struct replay_run *run)
     return CLI_OK;
 }
 
+/* Replaces run->letters with a new array of their ids, which the caller frees with free(). */
+static enum cli_exit resolve_names(struct replay_run *run, const char *group)
+{
+    size_t count = 0;
+    while (run->letters[count] != NULL) {
+        count++;
+    }
+    char **ids = mem_zalloc(((count + 1) * sizeof *ids) + (count * LETTER_ID_SIZE));
+    enum cli_exit code = CLI_OK;
+    for (size_t i = 0; code == CLI_OK && i < count; i++) {
+        ids[i] = (char *)(ids + count + 1) + (i * LETTER_ID_SIZE);
+        code = letter_name_resolve(run->cli, group, run->letters[i], ids[i]);
+    }
+    run->letters = ids;
+    return code == CLI_OK ? check_names(run) : code;
+}
+
 static bool selects(const struct letter_selection *selection)
 {
     return selection->topic != NULL || selection->key != NULL || selection->message_id != NULL ||
@@ -149,7 +167,7 @@ enum cli_exit run_dlq_replay(struct cli *cli, const void *opaque, char **argumen
     fan_open(cli, &fan, options->selection.broker);
     enum cli_exit code = letter_queues_find(cli, &fan, arguments[0], &queues);
     if (code == CLI_OK) {
-        code = check_names(&run);
+        code = resolve_names(&run, arguments[0]);
     }
     bool begun = code == CLI_OK;
     for (size_t i = 0; code == CLI_OK && i < queues.count; i++) {
@@ -167,6 +185,71 @@ enum cli_exit run_dlq_replay(struct cli *cli, const void *opaque, char **argumen
         cli_fail(cli, CLI_OK, "stopped at the maximum of %lld; more messages may match",
                  (long long)options->max);
     }
+    free(run.letters == arguments + 1 ? NULL : (void *)run.letters);
+    letter_queues_close(&queues);
+    fan_close(&fan);
+    return code;
+}
+
+/* --- Discard ------------------------------------------------------------------------------ */
+
+static enum cli_exit discard_one(struct cli *cli, struct letter_queue *queue, int64_t offset,
+                                 const char *id, json_t *rows)
+{
+    struct letter_reader reader = {.queue = queue, .next = offset, .end = offset + 1};
+    struct message letter;
+    enum cli_exit code = CLI_OK;
+    bool settled = offset < queue->mark || !letter_reader_next(cli, &reader, &letter, &code);
+    bool recorded = true;
+    code = settled ? code : letter_has_copy(cli, queue, &letter, &settled);
+    letter_reader_close(&reader);
+    if (code == CLI_OK && !settled) {
+        code = letter_queue_discard(cli, queue, offset, offset + 1, &recorded);
+    }
+    if (code == CLI_OK && !recorded) {
+        code = cli_fail(cli, CLI_FAILED,
+                        "%.*s cannot discard one letter; that needs feature level 8, so upgrade "
+                        "every node",
+                        SLICE_ARGS(queue->broker->name));
+    }
+    if (code == CLI_OK) {
+        json_array_append_new(rows, json_pack("{s:s, s:o}", "letter", id, "result",
+                                              settled ? json_string("settled before")
+                                                      : json_outcome(cli, "discarded")));
+    }
+    return code;
+}
+
+enum cli_exit run_dlq_discard(struct cli *cli, const void *options, char **arguments)
+{
+    static const struct column columns[] = {{"LETTER", "letter"}, {"RESULT", "result"}};
+    (void)options;
+    struct fan_out fan;
+    struct letter_queues queues = {0};
+    // It replays none, but moves the marks past the letters that were replayed out of order.
+    struct replay_run run = {.cli = cli,
+                             .options = &(struct dlq_replay_options){.max = 0},
+                             .queues = &queues,
+                             .letters = arguments + 1};
+    json_t *rows = json_array();
+    fan_open(cli, &fan, NULL);
+    enum cli_exit code = letter_queues_find(cli, &fan, arguments[0], &queues);
+    code = code == CLI_OK ? resolve_names(&run, arguments[0]) : code;
+    for (char **at = run.letters; code == CLI_OK && *at != NULL; at++) {
+        int64_t offset;
+        struct letter_queue *queue = letter_queue_named(&queues, *at, &offset);
+        code = discard_one(cli, queue, offset, *at, rows);
+    }
+    output_changes(cli, rows, columns, OUTPUT_COUNT(columns));
+    if (code == CLI_OK && !cli->dry_run) {
+        letter_queues_close(&queues);
+        fan_again(&fan);
+        code = letter_queues_find(cli, &fan, arguments[0], &queues);
+    }
+    for (size_t i = 0; code == CLI_OK && !cli->dry_run && i < queues.count; i++) {
+        code = replay_queue(&run, &queues.queues[i]);
+    }
+    free(run.letters == arguments + 1 ? NULL : (void *)run.letters);
     letter_queues_close(&queues);
     fan_close(&fan);
     return code;
@@ -211,7 +294,11 @@ static enum cli_exit purge_queue(struct cli *cli, struct letter_queue *queue,
     }
     json_t *row = json_pack("{s:o, s:i, s:I}", "broker", json_slice(queue->broker->name), "queue",
                             queue->id, "letters", (json_int_t)(end - queue->mark));
-    code = options->yes || cli->dry_run ? letter_queue_settle(cli, queue, end) : CLI_OK;
+    bool recorded = false;
+    if (options->yes || cli->dry_run) {
+        code = letter_queue_discard(cli, queue, queue->mark, end, &recorded);
+        code = code == CLI_OK && !recorded ? letter_queue_settle(cli, queue, end) : code;
+    }
     if (code == CLI_OK) {
         json_array_append(rows, row);
     }

@@ -84,7 +84,8 @@ static enum cli_exit count_queue(struct cli *cli, const struct letter_queue *que
                                    : count->oldest_ms;
         }
         if (!few) { // The first one tells the age; the rest are as many as there are offsets.
-            count->letters += queue->next - reader.next;
+            count->letters +=
+                queue->next - reader.next - letter_queue_discarded(queue, reader.next, queue->next);
             count->exact = false;
             break;
         }
@@ -108,7 +109,8 @@ static enum cli_exit count_as_allowed(struct cli *cli, const struct letter_queue
     if (!quiet.denied) {
         return count_queue(cli, queue, count); // Again, to report the failure.
     }
-    count->letters += queue->next - queue->mark;
+    count->letters +=
+        queue->next - queue->mark - letter_queue_discarded(queue, queue->mark, queue->next);
     count->exact = false;
     return CLI_OK;
 }
@@ -220,7 +222,8 @@ static enum cli_exit state_of(struct cli *cli, const struct letter_queue *queue,
                               const struct message *letter, const char **state)
 {
     bool replayed = false;
-    if (letter->queue_offset < queue->mark) {
+    if (letter->queue_offset < queue->mark ||
+        letter_queue_discarded(queue, letter->queue_offset, letter->queue_offset + 1) > 0) {
         *state = "settled";
         return CLI_OK;
     }
@@ -322,7 +325,9 @@ enum cli_exit run_dlq_show(struct cli *cli, const void *opaque, char **arguments
     fan_open(cli, &fan, options->selection.broker);
     enum cli_exit code = letter_queues_find(cli, &fan, arguments[0], &queues);
     if (code == CLI_OK && arguments[1] != NULL) {
-        code = show_one(cli, &queues, arguments[1]);
+        char id[LETTER_ID_SIZE];
+        code = letter_name_resolve(cli, arguments[0], arguments[1], id);
+        code = code == CLI_OK ? show_one(cli, &queues, id) : code;
     } else if (code == CLI_OK) {
         listing.rows = json_array();
         for (size_t i = 0; code == CLI_OK && !listing.stopped && i < queues.count; i++) {

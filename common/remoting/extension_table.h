@@ -284,8 +284,9 @@
         "Returns the group's `filters`, and for its `queues` the offsets and the `gaps` that it "  \
         "has [passed without consuming](fates.md). With `offset`, also that message's "            \
         "`deliveries`. In the group's own dead-letter topic, the gaps are discarded letters")      \
-    SERVED(DISCARD_LETTERS, 7267, LEADER, ACL_SUB | ACL_UPDATE, GROUP, MESSAGES, 0,                \
-        process_discard_letters, "`consumerGroup`, `queueId`, `from`, `to`",                       \
+    SERVED(DISCARD_LETTERS, 7267, LEADER, ACL_SUB | ACL_UPDATE, TOPIC_GROUP, MESSAGES, 0,          \
+        process_discard_letters,                                                                   \
+        "`consumerGroup` (RAFTMQ_DEAD_LETTERS), `topic`, `queueId`, `from`, `to`",                 \
         "Discards the dead letters from offset `from` to before `to`, and records the user")       \
     SERVED(SUMMARY, 7280, LEADER, ACL_GET | ACL_LIST, STORED, NOTHING, 0, process_summary,         \
         "`table` (topics, groups or lags), optional `raftmqPage`",                                 \

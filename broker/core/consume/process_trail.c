@@ -172,26 +172,27 @@ enum status process_discard_letters(struct broker *broker, struct request *reque
     const struct command *command = request->command;
     struct operation_write_off told = {.user = name_slice(&request->channel->principal.user)};
     struct slice group;
-    struct name topic;
     struct buf *entry;
     if (command_text(command, "consumerGroup", GROUP_NAME_MAX, &group) != STATUS_OK ||
         command_i32(command, "queueId", true, &told.queue_id) != STATUS_OK ||
         command_i64(command, "from", true, &told.from) != STATUS_OK ||
         command_i64(command, "to", true, &told.to) != STATUS_OK ||
-        !topic_dead_letter_of(group, &topic)) {
+        command_text(command, "topic", TOPIC_NAME_DERIVED_MAX, &told.topic) != STATUS_OK ||
+        !topic_is_dead_letter(told.topic) || !slice_equals_text(group, GROUP_DEAD_LETTERS)) {
         return request_fail(request, STATUS_FIELD_MISSING,
-                            "consumerGroup, queueId, from and to are required");
+                            "a dead-letter topic, queueId, from and to are required, and the "
+                            "consumerGroup " GROUP_DEAD_LETTERS);
     }
     if (!machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS)) {
         return request_fail(request, STATUS_NOT_SUPPORTED,
                             "discarding a letter needs feature level 8: upgrade every node first");
     }
-    told.topic = name_slice(&topic);
     const struct queue *queue = machine_queue_find(broker->machine, told.topic, told.queue_id);
     if (queue == NULL || told.from < 0 || told.from >= told.to || told.to > queue->offset_next) {
-        return request_fail(request, STATUS_NOT_FOUND, "%s has no such letters", topic.text);
+        return request_fail(request, STATUS_NOT_FOUND, "%.*s has no such letters",
+                            SLICE_ARGS(told.topic));
     }
-    progress_log_row(broker, slice_text(GROUP_DEAD_LETTERS), told.topic);
+    progress_log_row(broker, group, told.topic);
     enum status status = proposer_begin(&broker->proposer, OPERATION_SIZE_ABOUT, &entry);
     if (status != STATUS_OK) {
         return status;

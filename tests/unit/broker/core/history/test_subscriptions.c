@@ -270,6 +270,7 @@ TEST(an_overtaken_group_that_still_works_stays_owed_at_the_upgrade)
 {
     harness_raise_level_to(scene.harness, 7);
     scene_topic("T", "");
+    set_attribute("G", "offsets.elsewhere", "false"); // A consumer would create its group.
     commit("G", "T", "0");
     commit("Forgotten", "T", "0");
     scene_send("T", "", "dropped by its filter");

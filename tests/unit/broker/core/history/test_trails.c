@@ -59,8 +59,9 @@ static void discard(int from, int to, int32_t code)
     char texts[2][16];
     (void)snprintf(texts[0], sizeof texts[0], "%d", from);
     (void)snprintf(texts[1], sizeof texts[1], "%d", to);
-    harness_send(scene.client, REQUEST_RAFTMQ_DISCARD_LETTERS, 1, 0, NO_BODY, "consumerGroup", "G",
-                 "queueId", "0", "from", texts[0], "to", texts[1], NULL);
+    harness_send(scene.client, REQUEST_RAFTMQ_DISCARD_LETTERS, 1, 0, NO_BODY, "consumerGroup",
+                 GROUP_DEAD_LETTERS, "topic", "%DLQ%G", "queueId", "0", "from", texts[0], "to",
+                 texts[1], NULL);
     scene_response(code);
 }
 
