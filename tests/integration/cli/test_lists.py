@@ -199,7 +199,7 @@ class Lists(unittest.TestCase):
     def test_a_topic_shows_its_attributes_and_consumers(self):
         text = self.cluster.cli("topic", "describe", "orders")
         self.assertEqual(text.count("message.type=NORMAL"), 3)
-        self.assertEqual(re.findall(r"^(early|late) +(\d+)$", text, re.M),
+        self.assertEqual(re.findall(r"^(early|late) +(\d+) ", text, re.M),
                          [("early", "5"), ("late", "4")])
 
     def test_a_topic_shows_only_the_lags_that_the_user_may_read(self):

@@ -557,8 +557,11 @@ class ApplicationFindings(unittest.TestCase):
         table = (ROOT / "admin/findings/application_table.h").read_text()
         codes = set(re.findall(r'X\(\w+, "([a-z-]+)", (?:WARNING|NOTE),', table))
         self.assertEqual(len(codes), table.count('"application"'))
-        # That one needs a gRPC client: interop/findings/test_fifo_finding.py.
-        self.assertEqual(codes - {"fifo-unordered"}, {code for code, *_ in MISTAKES.values()})
+        # The first needs a gRPC client: interop/findings/test_fifo_finding.py. The others are in
+        # retention/test_subscriptions.py.
+        elsewhere = {"fifo-unordered", "subscription-unserved", "subscriptions-abandoned",
+                     "findings-omitted"}
+        self.assertEqual(codes - elsewhere, {code for code, *_ in MISTAKES.values()})
         codes |= {"unfinished-at-risk", "unfinished-lost"}  # retention/test_loss_reports.py
         chinese = (ROOT / "broker/http/console/zh-applications.js").read_text()
         self.assertEqual(codes, set(re.findall(r'^  "([a-z-]+)": \[', chinese, re.MULTILINE)))
