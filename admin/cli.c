@@ -84,6 +84,7 @@ static const struct cli_command *const nouns[] = {
     message_send_commands,
     message_commands,
     message_trace_commands,
+    message_reconcile_commands,
     message_tail_commands,
     message_delayed_commands,
     message_resend_commands,

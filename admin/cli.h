@@ -21,6 +21,7 @@ enum cli_exit {
     CLI_NOT_FOUND = 3,   /* The topic, group, transaction or message does not exist. */
     CLI_UNREACHABLE = 4, /* No answer from whoever must answer, or no leader. */
     CLI_DEGRADED = 5,    /* `cluster status`: it answers, but not all is well. */
+    CLI_PENDING = 6,     /* `message reconcile`: nothing is wrong, but not all is finished. */
 };
 
 struct arena;
@@ -193,6 +194,8 @@ extern const struct cli_command message_tail_commands[];
 extern const struct cli_command message_delayed_commands[];
 extern const struct cli_command message_resend_commands[];
 extern const struct cli_command message_trace_commands[];
+extern const struct cli_command message_reconcile_commands[];
+extern const struct cli_command reconcile_page_commands[];
 extern const struct cli_command node_ready_commands[];
 extern const struct cli_command user_commands[];
 extern const struct cli_command acl_commands[];

@@ -48,7 +48,7 @@ void help_all(FILE *out)
         "yesterday,\nor seconds or milliseconds since the epoch.\n"
         "Exit status: 0 success, 1 rejected, 2 usage error, 3 not found, 4 unreachable or "
         "no leader,\n"
-        "5 reachable but degraded.\n"
+        "5 reachable but degraded, 6 under way.\n"
         "RAFTMQ_OUTPUT_VERSION=0.5 gives a script the tables and exit statuses of that release.\n");
 }
 

@@ -11,9 +11,9 @@
 /* A verb that is missing here counts as a change, which is the safe mistake. */
 static bool only_reads(const struct cli_command *command)
 {
-    static const char *const verbs[] = {"",      "list",  "show",    "get",  "describe", "status",
-                                        "query", "trace", "tail",    "lite", "delayed",  "usage",
-                                        "rates", "plan",  "remains", "wait", "ready"};
+    static const char *const verbs[] = {
+        "",     "list", "show",    "get",   "describe", "status", "query",   "trace", "reconcile",
+        "tail", "lite", "delayed", "usage", "rates",    "plan",   "remains", "wait",  "ready"};
     bool found = false;
     for (size_t i = 0; i < OUTPUT_COUNT(verbs); i++) {
         found |= strcmp(command->verb, verbs[i]) == 0;

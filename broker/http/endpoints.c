@@ -53,6 +53,8 @@ static const struct endpoint endpoints[] = {
      .flags = {"since", "time", "until", "tag", "sql", "body", "unique", "cursor", "time-limit"}},
     {message_trace_commands, "trace", ENDPOINT_MESSAGES, .arguments = {"topic", "key"},
      .flags = {"cursor", "time-limit"}},
+    {reconcile_page_commands, "reconcile", ENDPOINT_MESSAGES, .arguments = {"topic", "list"},
+     .flags = {"group", "column", "since"}, .posted = true},
     {message_send_commands, "send", ENDPOINT_ACTION, .arguments = {"topic", "body"},
      .flags = {"tag", "keys", "property", "broker", "queue"}, .needs_all = true},
     {message_delayed_commands, "delayed", ENDPOINT_METADATA, .arguments = {"topic"},
@@ -101,6 +103,7 @@ static const struct endpoint endpoints[] = {
      .flags = {"broker", "topic", "key", "all", "max", "cursor", "time-limit"}},
     {dlq_commands, "replay", ENDPOINT_ACTION, .arguments = {"group", "letter"},
      .flags = {"broker", "topic", "key", "all", "max"}},
+    {dlq_commands, "discard", ENDPOINT_ACTION, .arguments = {"group", "letter"}},
 };
 
 struct page {

@@ -1,13 +1,12 @@
 #include "admin/cluster/messages/consumer_states.h"
 
+#include "admin/cluster/messages/fate.h"
 #include "admin/format/output.h"
-#include "broker/filter/sql_filter.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
-#include "common/remoting/subscription.h"
 
 #include <stdarg.h>
 
@@ -151,35 +150,15 @@ static struct consumer_state state(const char *name, const char *format, ...)
     return result;
 }
 
-static bool sql_excludes(const char *condition, const json_t *message)
-{
-    struct sql_filter *filter = NULL;
-    struct sql_trouble trouble;
-    struct buf properties = {0};
-    const char *name;
-    json_t *value;
-    json_object_foreach(json_object_get(message, "properties"), name, value)
-    {
-        buf_printf(&properties, "%s\1%s\2", name, json_string_value(value));
-    }
-    bool excludes = sql_filter_compile(slice_text(condition), &filter, &trouble) == STATUS_OK &&
-                    !sql_filter_matches(filter, buf_slice(&properties));
-    sql_filter_free(filter);
-    buf_close(&properties);
-    return excludes;
-}
-
 /* Returns the consumer group's current filter if it excludes the message, and otherwise NULL. */
 static const char *excluding_filter(const json_t *group, const json_t *message)
 {
     const char *sql = json_member_word(group, "sql");
     const char *tags = json_member_word(group, "tags");
     if (sql[0] != '\0') {
-        return sql_excludes(sql, message) ? sql : NULL;
+        return filter_excludes(true, sql, message) ? sql : NULL;
     }
-    return subscription_matches(slice_text(tags), slice_text(json_member_word(message, "tag")))
-               ? NULL
-               : tags;
+    return filter_excludes(false, tags, message) ? tags : NULL;
 }
 
 static struct consumer_state of_delivery(const json_t *group)
@@ -224,7 +203,9 @@ static struct consumer_state of_passed(const json_t *group, bool failed)
     bool knows_filter =
         json_object_get(group, "tags") != NULL || json_object_get(group, "sql") != NULL;
     if (failed) {
-        return state("passed", "the group is at offset %lld, and has failed to consume it", next);
+        return state("passed",
+                     "the group is at offset %lld; unknown whether a retry or replay has succeeded",
+                     next);
     }
     if (has(group, "reset")) {
         return state(

@@ -2,7 +2,9 @@
  * order of time. */
 #include "admin/cluster/messages/client_traces.h"
 #include "admin/cluster/messages/consumer_states.h"
+#include "admin/cluster/messages/fate_book.h"
 #include "admin/cluster/messages/key_walk.h"
+#include "admin/cluster/messages/message_name.h"
 #include "admin/cluster/messages/transactions.h"
 #include "admin/format/message_json.h"
 #include "common/remoting/codes.h"
@@ -39,7 +41,8 @@ struct trace {
     json_t *gaps; /* A JSON object whose keys name the parts of the trace that could not be read. */
     const struct broker_data **brokers; /* The topic's broker groups that responded. */
     size_t broker_count;
-    bool outage; /* A part of the trace is missing because a server did not respond. */
+    bool lacks_brokers; /* Not all have. */
+    bool outage;        /* A part of the trace is missing because a server did not respond. */
     /* A JSON object whose keys are the consumer groups that have a dead-letter topic. */
     json_t *dead_groups;
 };
@@ -199,7 +202,30 @@ static void add_copies(struct trace *trace, const struct broker_data *broker, co
     json_decref(copies);
 }
 
-static void add_state(const json_t *group, const json_t *message, bool failed, json_t *events)
+static void set_fate(json_t *events, struct verdict verdict)
+{
+    json_object_set_new(json_array_get(events, json_array_size(events) - 1), "fate",
+                        json_string(fate_name(verdict.fate)));
+}
+
+static struct verdict judge(struct trace *trace, const char *group, const json_t *message)
+{
+    const struct fate_scope scope = {
+        trace->topic,
+        group,
+        trace->brokers,
+        trace->broker_count,
+        trace->lacks_brokers || trace->outage ? "a broker group does not respond" : NULL,
+        .listed_max = WAITING_MAX};
+    struct fate_book *book = fate_book_open(trace->cli, &scope);
+    struct verdict verdict = fate_of_message(book, message);
+    fate_book_close(book);
+    return verdict;
+}
+
+/* The event is named for the group's offset, and its detail has the fate where that says more. */
+static void add_state(struct trace *trace, const json_t *group, const json_t *message, bool failed,
+                      json_t *events)
 {
     const char *name = json_member_word(group, "group");
     struct consumer_state state = consumer_state_of(group, message, failed);
@@ -207,7 +233,16 @@ static void add_state(const json_t *group, const json_t *message, bool failed, j
         add_event(events, json_member_number(group, "popTime"), "popped", name, "delivery %lld",
                   (long long)json_member_number(group, "deliveries"));
     }
-    add_event(events, 0, state.name, name, "%s", state.detail);
+    struct verdict verdict = judge(trace, name, message);
+    bool is_passed = strcmp(state.name, "passed") == 0 && json_object_get(group, "lite") == NULL &&
+                     json_object_get(group, "basic") == NULL;
+    if (is_passed ||
+        (verdict.fate != FATE_UNKNOWN && (failed || !verdict_is_under_way(&verdict)))) {
+        add_event(events, 0, state.name, name, "%s; %s", fate_name(verdict.fate), verdict.detail);
+    } else {
+        add_event(events, 0, state.name, name, "%s", state.detail);
+    }
+    set_fate(events, verdict);
 }
 
 /* Adds a consumer group's retries and dead-letter messages as events. It searches all broker groups
@@ -247,7 +282,7 @@ static void add_consumers(struct trace *trace, const struct broker_data *broker,
         const json_t *group = json_array_get(groups, i);
         size_t before = json_array_size(events);
         add_failures(trace, broker, json_member_word(group, "group"), id, events);
-        add_state(group, message, json_array_size(events) > before, events);
+        add_state(trace, group, message, json_array_size(events) > before, events);
         json_object_del(others, json_member_word(group, "group"));
     }
     if (lmqs[0] != '\0') {
@@ -341,6 +376,7 @@ static enum cli_exit trace_halves(struct trace *trace, const struct broker_data 
         if (message != NULL) {
             json_t *events = begin(message);
             add_transaction(trace, events, transaction);
+            set_fate(events, fate_judge(&(struct fate_facts){.transaction = transaction}));
             finish(trace, message, events);
         }
         json_decref(message);
@@ -361,6 +397,7 @@ static void trace_waiting(struct trace *trace, const struct broker_data *broker)
         json_t *events = begin(message);
         add_event(events, json_member_number(message, "dueTime"), "due", NULL,
                   "it waits in %.*s until then", SLICE_ARGS(broker->name));
+        set_fate(events, fate_judge(&(struct fate_facts){.original.message = message}));
         finish(trace, message, events);
     }
     json_decref(rows);
@@ -518,6 +555,14 @@ static enum cli_exit run_trace(struct cli *cli, const void *opaque, char **argum
     key_walk_open(&bounded, &walk, trace.topic, &options->search);
     find_messages(&trace, &walk, found);
     enum cli_exit code = key_walk_end(&walk);
+    trace.lacks_brokers = walk.fan.code != CLI_OK;
+    if (fan_has_result(&walk.fan) && json_array_size(found) == 0 && walk.cursor == NULL &&
+        message_name_is_place(trace.key)) {
+        json_t *named = NULL;
+        note_gap(&trace, message_at_name(&trace.quiet, trace.topic, trace.key, &named),
+                 "that place");
+        (void)json_array_append_new(found, named);
+    }
     if (fan_has_result(&walk.fan)) {
         trace_all(&trace, &walk, found);
         key_walk_tell_cursor(&walk, trace.traces);
@@ -542,10 +587,10 @@ const struct cli_command message_trace_commands[] = {
      .arguments = "TOPIC KEY|ID",
      .summary = "Show what became of a message: its transaction, delay, consumers and retries",
      .notes =
-         "It also finds half messages, rolled-back ones and the 200 soonest delays. `passed`\n"
-         "means that a group's offset is beyond the message, which a late start or a reset may\n"
-         "also cause. It shows the newest 8 messages of each broker group, and a cursor if\n"
-         "there are more. A part that cannot be read is left out and named.\n",
+         "It takes any name of a message, and also finds half messages, rolled-back ones and\n"
+         "the 200 soonest delays. `passed` means that a group's offset is beyond the message,\n"
+         "and its detail says the fate. It shows the newest 8 messages of each broker group,\n"
+         "and a cursor if there are more. A part that cannot be read is left out and named.\n",
      .flags = flags,
      .options_size = sizeof(struct trace_options),
      .arguments_min = 2,

@@ -12,6 +12,7 @@ import { nodes } from "./nodes.js";
 import { overview } from "./overview.js";
 import { producers } from "./producers.js";
 import { quotas } from "./quotas.js";
+import { reconcile } from "./reconcile.js";
 import { loadViewer, viewer } from "./rights.js";
 import { messages } from "./search.js";
 import { settings } from "./settings.js";
@@ -23,7 +24,7 @@ import { users } from "./users.js";
 /** @type {Map<string, [list: View, detail: View]>} */
 const SECTIONS = new Map([
   ["overview", [overview, overview]],
-  ["messages", [messages, messages]],
+  ["messages", [messages, reconcile]],
   ["transactions", [transactions, transaction]],
   ["topics", [topics, topic]],
   ["groups", [groups, group]],

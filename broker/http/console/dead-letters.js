@@ -55,6 +55,10 @@ export async function deadLettersOfGroup(route) {
           title: t`Replay ${message.letter}`,
           effect: t`The message is delivered to ${group} again, with a fresh retry count.`,
           run: () => replay({ group, letter: message.letter }),
+        }), actionButton(t`Discard`, {
+          title: t`Discard ${message.letter}`, style: "danger",
+          effect: t`The message is no longer listed or replayed. Do this if you have settled it by hand.`,
+          run: () => post("dlq/discard", { group, letter: message.letter }).then(() => t`Discarded.`),
         })), "number"],
       ], empty(t`No dead letters`, key ? t`The key must match exactly.` : t`This group has no unresolved messages.`)),
       pager(route, total), continuation(route, found)),

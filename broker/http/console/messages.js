@@ -9,7 +9,7 @@ import {
 
 const EXCERPT_MAX = 100;
 const INDENT_MAX = 20;
-const SETTLED = ["passed", "acknowledged", "filtered"];
+const SETTLED = ["finished", "not wanted"];
 
 /** A message that waits has no place in a queue yet. @param {Message} message */
 export const position = (message) => `${message.broker}:${message.queue}:${message.offset}`;
@@ -121,8 +121,8 @@ export const continuation = (route, { cursor, timedOut }) => cursor && h("div", 
   button(t`Continue the search`, () => navigate({ ...route.query, page: undefined, cursor })));
 
 /** Events without a time are present states. @param {TraceEvent[]} events */
-export const timeline = (events) => h("ol", "timeline", ...events.map(({ eventTime, event, group, detail }) =>
-  h("li", event === "dead letter" ? "failed" : eventTime > 0 || SETTLED.includes(event) ? "" : "open",
+export const timeline = (events) => h("ol", "timeline", ...events.map(({ eventTime, event, group, detail, fate }) =>
+  h("li", event === "dead letter" ? "failed" : eventTime > 0 || SETTLED.includes(fate ?? "") ? "" : "open",
     h("div", "row", h("strong", {}, term(event)), group && link("groups", group)),
     h("p", "wrap", reason(detail)),
     eventTime > 0 && h("small", {}, time(eventTime, true)))));

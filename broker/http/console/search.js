@@ -146,7 +146,8 @@ async function results(route) {
 /** @type {View} */
 export async function messages(route) {
   return [
-    heading(t`Messages`, t`Searching consumes nothing and changes no offset.`),
+    heading(t`Messages`, t`Searching consumes nothing and changes no offset.`,
+      h("a", { className: "button", href: href("messages", "reconcile", { topic: route.query.topic }) }, t`Reconcile`)),
     searchForm(route),
     ...await results(route).catch((error) =>
       [card("", empty(error.status === 404 ? t`Not found` : t`The search failed`, explain(error)))]),

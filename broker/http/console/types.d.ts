@@ -18,6 +18,8 @@ interface Page<Item> extends Caveat { total: number; items: Item[]; cursor?: str
 interface Outcome extends Plan {
   items: any[]; total?: number; notice?: string; replayed?: number; why?: string; claiming?: boolean;
   duplicate?: boolean; broker?: string; queue?: number; offset?: number; held?: number; replayedMax?: number;
+  counts?: { fate: string; count: number }[];
+  rows?: { key: string; fate: string; detail: string; copies: number; remedy?: string }[];
 }
 
 interface Session {
@@ -114,7 +116,7 @@ interface ConsumerGroup extends GroupHealth {
   }[];
 }
 
-interface TraceEvent { eventTime: number; event: string; group?: string; detail: string }
+interface TraceEvent { eventTime: number; event: string; group?: string; detail: string; fate?: string }
 
 interface TrafficHistory {
   slotMs: number; latencyBoundsUs: number[];

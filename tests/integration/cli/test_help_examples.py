@@ -50,6 +50,7 @@ STAGES = {
                 "txn list", "message get", "message query", "message trace", "message tail",
                 "message delayed", "support-bundle", "version", "loss list", "loss dismiss"],
     "changing": ["message recall", "message resend", "dlq list", "dlq show", "dlq replay",
+                 "dlq discard", "message reconcile",
                  "dlq purge", "offset reset", "offset skip", "topic resize", "topic purge",
                  "group unsubscribe", "group prune", "topic delete", "group delete",
                  "config set", "config get", "config list", "config unset",
@@ -143,6 +144,9 @@ class Typing(unittest.TestCase):
         """Runs the command's examples, and returns what they printed."""
         self.ran.add(command)
         expect = (0, DEGRADED) if command in REPORTS else (0,)
+        if command == "message reconcile":
+            (self.home / "paid.csv").write_text("never-sent\n")
+            expect = (DEGRADED,)
         return "".join(self.shell(self.line(example, added), expect).stdout
                        for example in examples(command))
 

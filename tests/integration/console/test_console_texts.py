@@ -28,6 +28,8 @@ REASONS = {
     "admin/cluster/messages/transactions.c": "add_last_response",
     "admin/cluster/messages/consumer_states.c":
         "of_delivery of_lite of_passed of_unread consumer_state_of",
+    "admin/cluster/messages/fate.c": "of_filtered of_ahead of_passed of_queued of_letter of_retry "
+                                     "of_message of_transaction of_nothing",
     "admin/commands/admin_txn.c": "add_message",
 }
 TOKEN = re.compile(r"""//.*|/\*[\s\S]*?\*/|(?<=[(,=] |.\()/(?:\[.*?\]|\\.|[^/\n])+/"""

@@ -24,6 +24,8 @@ GRANTS = {
     "Pub on the topic": [("Pub", TOPIC)],
     "Sub on the topic and the consumer group": [("Sub", TOPIC, "Group:Gpop")],
     "Sub or Get on its topic": [("Get", TOPIC)],
+    "Get on the topic, the group and `Topic:%DLQ%g`; on the cluster for transactions": [
+        ("Get", TOPIC, GROUP, "Topic:%DLQ%G")],
     "Get on the topic": [("Get", TOPIC)],
     "Get on the topic or group": [("Get", TOPIC, GROUP)],
     "Create on the topic or group": [("Create", "Topic:New", "Group:New")],
@@ -67,6 +69,7 @@ CALLS = {
     "message get": "{id}", "message query": "T k", "message trace": "T k",
     "message tail": "T", "dlq show": "G", "producer list": "", "topic rates": "T",
     "message resend": "T broker-a:0:0 G",
+    "dlq discard": "G broker-a:0:0", "message reconcile": "T {keys} -g G",
     "dlq replay": "G --all", "dlq purge": "G --yes", "bench send": SENDING, "bench pull": BENCH,
     "bench pop": BENCH,
     "bench txn": SENDING, "bench latency": SENDING, "topic describe": "T", "group describe": "G",
@@ -99,7 +102,7 @@ CALLS = {
 }
 # A healthy cluster has nothing for these to act on, so they end as they do for a super user.
 AS_FOR_ADMIN = {"backup delete", "backup rekey", "txn resend", "txn dismiss", "offset skip",
-                "group unsubscribe",
+                "group unsubscribe", "message reconcile",
                 "message recall", "txn forget", "node add", "node promote", "node remove",
                 "node replace", "group unsafe-recover", "group accept-loss",
                 "broker-group unsafe-recover", "broker-group accept-loss", "cluster accept-revert",
@@ -152,8 +155,10 @@ class Rights(unittest.TestCase):
         source = self.enterContext(Cluster(nodes=1, groups=["old"]))
         source.wait_ready()
         wait_archived(cluster)
+        keys = Path(cluster.directory, "keys")
+        keys.write_text("k\n")
         return {"config": config(cluster), "model": cluster.directory,
-                "id": sent, "source": source.namesrv,
+                "id": sent, "keys": keys, "source": source.namesrv,
                 "handle": re.search(r'"handle": *"(.+?)"', popped)[1],
                 "half": f"broker-a:{halves[0]}", "other_half": f"broker-a:{halves[1]}",
                 "address": cluster.address(1, "broker-a"), "file": cluster.credentials("made")}

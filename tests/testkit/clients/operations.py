@@ -29,9 +29,10 @@ def groups_in_route(connection, topic):
     return len(json.loads(frame.body)["queueDatas"]) if frame.code == 0 else 0
 
 
-def send_half(connection, topic, key, body=b"body"):
+def send_half(connection, topic, key, body=b"body", **properties):
     """Returns the fields that name the half message in END_TRANSACTION."""
-    fields = send_fields(topic, 0, {"UNIQ_KEY": key, "TRAN_MSG": "true", "PGROUP": "P"})
+    fields = send_fields(topic, 0, {"UNIQ_KEY": key, "TRAN_MSG": "true", "PGROUP": "P",
+                                    **properties})
     response = connection.send({**fields, "f": "4"}, body).fields
     return {"producerGroup": "P", "tranStateTableOffset": response["queueOffset"], "msgId": key,
             "commitLogOffset": message_position(response["msgId"]), "topic": topic}

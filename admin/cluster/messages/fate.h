@@ -1,0 +1,72 @@
+/* What became of a message, for one consumer group (docs/reference/fates.md). Every command and
+ * page that tells this asks fate_judge(). Pure; fate_book.h reads the facts. */
+#ifndef ADMIN_CLUSTER_MESSAGES_FATE_H
+#define ADMIN_CLUSTER_MESSAGES_FATE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Of a payment's several attempts, the one whose fate is first in this list speaks for it. So
+ * nobody is told to repeat a payment that may yet succeed, or may have. */
+enum fate {
+    FATE_FINISHED,
+    FATE_IN_FLIGHT,
+    FATE_RETRYING,
+    FATE_WAITING,
+    FATE_DELAYED,
+    FATE_UNKNOWN,
+    FATE_UNDECIDED,
+    FATE_DEAD_LETTER,
+    FATE_GIVEN_UP,
+    FATE_NOT_WANTED,
+    FATE_DELETED,
+    FATE_ROLLED_BACK,
+    FATE_NEVER_STORED,
+    FATES,
+};
+
+/* Such as "dead letter". */
+const char *fate_name(enum fate fate);
+
+/* The command that would have the message consumed. */
+enum remedy { REMEDY_NONE, REMEDY_TXN_COMMIT, REMEDY_TXN_RESEND, REMEDY_REPLAY, REMEDY_RESEND };
+
+struct verdict {
+    enum fate fate;
+    enum remedy remedy;
+    char subject[320]; /* The name of the transaction, dead letter or message; may be empty. */
+    char detail[400];
+};
+
+/* A stored message, and the group's progress there. All is borrowed. */
+struct stored_copy {
+    /* A row of lookup.h. It has "dueTime" while it is delayed, and "deleted" if only its place is
+     * known. */
+    const json_t *message;
+    const json_t *trail; /* The response to RAFTMQ_TRAIL for its topic, */
+    const json_t *queue; /* and its queue's part of that. */
+};
+
+/* With neither a transaction nor a message, nothing was found. */
+struct fate_facts {
+    const json_t *transaction; /* A row of transactions.h whose message is not visible. */
+    struct stored_copy original;
+    const struct stored_copy *copies; /* Its retries and dead letters, in any order. */
+    size_t copy_count;
+    const char *trouble; /* NULL, or why the facts may be incomplete. */
+    /* Until this store time, messages may have been deleted: of the group's retries and dead
+     * letters, or, if nothing was found, of the topic. */
+    int64_t deleted_until_ms;
+    int64_t since_ms; /* A message that was not found is no older than this. */
+};
+
+struct verdict fate_judge(const struct fate_facts *facts);
+
+/* Whether the fate will change without a person. */
+bool verdict_is_under_way(const struct verdict *verdict);
+
+/* Whether a filter drops a row of lookup.h. An expression that cannot be read drops nothing. */
+bool filter_excludes(bool sql, const char *expression, const json_t *message);
+
+#endif
