@@ -156,10 +156,10 @@ def test_what_cannot_be_known_is_never_finished_or_missing(shop):
     cluster.add_user("clerk", "Get", "Topic:Pay", "Topic:%DLQ%ledger", "Group:ledger")
     assert shop.fates("done", "absent", user="clerk") == {"done": "finished", "absent": "unknown"}
 
-    cluster.cli("topic", "purge", "Pay", "--all", "--yes")
+    cluster.cli("topic", "purge", "Pay", "--all")
     assert shop.fates("done", status=INCOMPLETE) == {"done": "unknown"}
     shop.send("lost")
-    cluster.cli("topic", "purge", "Pay", "--all", "--yes")
+    cluster.cli("topic", "purge", "Pay", "--all")
     assert shop.fates("broker-a:0:1") == {"broker-a:0:1": "deleted unfinished"}
     assert "never stored" in shop.reconcile("absent\n", "--since", "in 1m").stdout
 

@@ -11,6 +11,7 @@ raftmq_unit_test(admin/commands/message LINK raftmq_admin SOURCES ${CLI_FIXTURE}
 raftmq_unit_test(admin/bench/bench LINK raftmq_admin SOURCES ${ANSWER_SERVER})
 raftmq_unit_test(admin/format/time_text LINK raftmq_admin)
 raftmq_unit_test(admin/format/name_list LINK raftmq_admin)
+raftmq_unit_test(admin/cluster/fate LINK raftmq_admin)
 raftmq_unit_test(admin/cluster/dead_letters LINK raftmq_admin SOURCES ${ANSWER_SERVER})
 raftmq_unit_test(admin/findings/of_hosts LINK raftmq_admin)
 raftmq_unit_test(admin/findings/of_bounds LINK raftmq_admin)

@@ -1,0 +1,146 @@
+/* The table of fates. The message is at offset 5, has the tag A, and was stored at time 100. */
+#include "admin/cluster/messages/fate.h"
+#include "tests/support/test.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define PASSED "'offset':9,'reached':9"
+#define GAP(kind) PASSED ",'gaps':[{'kind':'" kind "','from':5,'to':6,'user':'ops'}]"
+#define FILTERS(list) "'filters':[" list "]"
+#define TAGS(tags, until) "{'expression':'" tags "','until':" #until "}"
+#define RETRY(times, time) "'topic':'%RETRY%G','reconsumeTimes':" #times ",'storeTime':" #time
+#define LETTER(time) "'topic':'%DLQ%G','storeTime':" #time
+
+/* The members of JSON objects, which are added to a default. */
+struct copy_text {
+    const char *message;
+    const char *queue;
+    const char *trail;
+};
+
+static const struct fate_case {
+    const char *name;
+    enum fate fate;
+    enum remedy remedy;
+    struct copy_text copies[4]; /* The original is first. */
+    const char *transaction;
+    struct fate_facts rest;
+} cases[] = {
+    {"nothing", FATE_NEVER_STORED, .rest.since_ms = 0},
+    {"nothing after a trim", FATE_UNKNOWN, .rest.deleted_until_ms = 50},
+    {"nothing since a trim", FATE_NEVER_STORED, .rest = {.deleted_until_ms = 50, .since_ms = 51}},
+    {"nothing in an outage", FATE_UNKNOWN, .rest.trouble = "down"},
+    {"pending", FATE_UNDECIDED, .transaction = "'state':'pending'"},
+    {"expired", FATE_UNDECIDED, REMEDY_TXN_COMMIT, .transaction = "'state':'expired'"},
+    {"refused", FATE_ROLLED_BACK, .transaction = "'state':'rolledback'"},
+    {"denied", FATE_ROLLED_BACK, REMEDY_TXN_RESEND,
+     .transaction = "'state':'rolledback','resendable':true"},
+    {"contradicted", FATE_ROLLED_BACK, REMEDY_TXN_RESEND,
+     .transaction = "'state':'rolledback','contradiction':'lost','contradictionOpen':true"},
+    {"denied in an outage", FATE_UNKNOWN, .transaction = "'state':'rolledback','resendable':true",
+     .rest.trouble = "down"},
+    {"delayed", FATE_DELAYED, .copies = {{"'dueTime':900"}}},
+    {"next", FATE_WAITING, .copies = {{"", "'offset':5"}}},
+    {"next in an outage", FATE_WAITING, .copies = {{"", "'offset':5"}}, .rest.trouble = "down"},
+    {"pulled", FATE_IN_FLIGHT, .copies = {{"", "'offset':5,'pulled':6", "'connected':true"}}},
+    {"pulled by one that left", FATE_WAITING, .copies = {{"", "'offset':5,'pulled':6"}}},
+    {"popped", FATE_IN_FLIGHT, .copies = {{"", PASSED ",'deliveries':1,'held':true"}}},
+    {"timed out", FATE_RETRYING, .copies = {{"", PASSED ",'deliveries':1"}}},
+    {"consumed", FATE_FINISHED, .copies = {{"", PASSED}}},
+    {"consumed in an outage", FATE_UNKNOWN, .copies = {{"", PASSED}}, .rest.trouble = "down"},
+    {"its letter may be gone", FATE_UNKNOWN, .copies = {{"", PASSED}},
+     .rest.deleted_until_ms = 100},
+    {"before the upgrade", FATE_UNKNOWN, .copies = {{"", "'offset':9,'reached':-1"}}},
+    {"beyond the bound", FATE_UNKNOWN, .copies = {{"", GAP("unknown")}}},
+    {"skipped", FATE_GIVEN_UP, REMEDY_RESEND, .copies = {{"", GAP("givenUp")}}},
+    {"a skip's neighbour", FATE_FINISHED, .copies = {{"'offset':6", GAP("givenUp")}}},
+    {"skipped and rewound", FATE_WAITING, .copies = {{"", GAP("givenUp") ",'offset':2"}}},
+    {"before the group", FATE_NOT_WANTED, REMEDY_RESEND, .copies = {{"", GAP("before")}}},
+    {"filtered", FATE_NOT_WANTED, REMEDY_RESEND, .copies = {{"", PASSED, FILTERS(TAGS("B", 0))}}},
+    {"filtered ahead", FATE_NOT_WANTED, REMEDY_RESEND,
+     .copies = {{"", "'offset':0", FILTERS(TAGS("B", 0))}}},
+    {"filtered by SQL", FATE_NOT_WANTED, REMEDY_RESEND,
+     .copies = {{"'properties':{'a':'1'}", PASSED, FILTERS("{'sql':true,'expression':'a > 1'}")}}},
+    {"an older filter", FATE_FINISHED,
+     .copies = {{"", PASSED, FILTERS(TAGS("A", 0) "," TAGS("B", 99))}}},
+    {"a changed filter", FATE_UNKNOWN,
+     .copies = {{"", PASSED, FILTERS(TAGS("A", 0) "," TAGS("B", 100))}}},
+    {"a long filter", FATE_UNKNOWN, .copies = {{"", PASSED, FILTERS(TAGS("", 0))}}},
+    {"broadcast", FATE_UNKNOWN, .copies = {{"", PASSED, "'untracked':true"}}},
+    {"no subscription", FATE_UNKNOWN, .copies = {{"", "'offset':-1", "'subscribes':false"}}},
+    {"deleted", FATE_DELETED, .copies = {{"'deleted':true", "'offset':5"}}},
+    {"deleted after it was passed", FATE_UNKNOWN, .copies = {{"'deleted':true", PASSED}}},
+    {"a waiting retry", FATE_RETRYING, .copies = {{"", PASSED}, {RETRY(1, 200) ",'dueTime':900"}}},
+    {"a due retry", FATE_RETRYING, .copies = {{"", PASSED}, {RETRY(1, 200), "'offset':5"}}},
+    {"a good retry", FATE_FINISHED, .copies = {{"", PASSED}, {RETRY(1, 200), PASSED}}},
+    {"a second retry", FATE_RETRYING,
+     .copies = {{"", PASSED}, {RETRY(2, 300), "'offset':5"}, {RETRY(1, 200), PASSED}}},
+    {"a skipped retry", FATE_GIVEN_UP, REMEDY_RESEND,
+     .copies = {{"", PASSED}, {RETRY(1, 200), GAP("givenUp")}}},
+    {"a letter by a slow clock", FATE_DEAD_LETTER, REMEDY_REPLAY,
+     .copies = {{"", PASSED}, {RETRY(1, 200), PASSED}, {LETTER(199), "'offset':-1"}}},
+    {"replayed", FATE_FINISHED,
+     .copies = {{"", PASSED}, {RETRY(0, 400), PASSED}, {LETTER(300), "'offset':0"}}},
+    {"replayed in vain", FATE_DEAD_LETTER, REMEDY_REPLAY,
+     .copies = {{"", PASSED}, {RETRY(0, 400), PASSED}, {LETTER(500), "'offset':5"}}},
+    {"discarded", FATE_GIVEN_UP, REMEDY_RESEND,
+     .copies = {{"", PASSED}, {LETTER(300), GAP("givenUp"), "'handler':'H'"}}},
+    {"purged long ago", FATE_GIVEN_UP, REMEDY_RESEND,
+     .copies = {{"", PASSED}, {LETTER(300), PASSED}}},
+    {"handled", FATE_FINISHED, .copies = {{"", PASSED}, {LETTER(300), PASSED, "'handler':'H'"}}},
+    {"skipped and resent", FATE_FINISHED,
+     .copies = {{"", GAP("givenUp")}, {RETRY(0, 400), PASSED}}},
+};
+
+/* Returns NULL without `members`. `kept` owns the object. */
+static const json_t *object(json_t *kept, const char *defaults, const char *members)
+{
+    char *text = NULL;
+    if (members == NULL ||
+        asprintf(&text, "{%s%s%s}", defaults, members[0] == '\0' ? "" : ",", members) < 0) {
+        return NULL;
+    }
+    for (char *quote; (quote = strchr(text, '\'')) != NULL;) {
+        *quote = '"';
+    }
+    json_t *json = json_loads(text, 0, NULL);
+    free(text);
+    assert_int_equal(json_array_append_new(kept, json), 0);
+    return json;
+}
+
+static void each_case_has_its_fate_and_remedy(void **state)
+{
+    (void)state;
+    unsigned seen = 0;
+    for (const struct fate_case *at = cases; at < cases + (sizeof cases / sizeof *cases); at++) {
+        json_t *kept = json_array();
+        struct stored_copy copies[4] = {0};
+        struct fate_facts facts = at->rest;
+        for (size_t i = 0; at->copies[i].message != NULL; facts.copy_count = i++) {
+            const struct copy_text *text = &at->copies[i];
+            copies[i] = (struct stored_copy){
+                object(kept, "'offset':5,'tag':'A','storeTime':100", text->message),
+                object(kept, "'subscribes':true", text->trail == NULL ? "" : text->trail),
+                object(kept, "'id':0", text->queue)};
+        }
+        facts.original = copies[0];
+        facts.copies = copies + 1;
+        facts.transaction = object(kept, "'id':'broker-a:7'", at->transaction);
+        const struct verdict verdict = fate_judge(&facts);
+        if (verdict.fate != at->fate || verdict.remedy != at->remedy) {
+            fail_msg("%s: %s (%s), remedy %d", at->name, fate_name(verdict.fate), verdict.detail,
+                     verdict.remedy);
+        }
+        seen |= 1U << at->fate;
+        json_decref(kept);
+    }
+    assert_int_equal(seen, (1U << FATES) - 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(each_case_has_its_fate_and_remedy)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
