@@ -29,7 +29,7 @@ struct endpoint {
     /* Optional arguments are required too, because without them the command would read standard
      * input. */
     bool needs_all;
-    bool posted; /* It changes nothing, but takes POST, since a parameter is too long for a URL. */
+    bool posted;  /* It changes nothing, but takes POST, since a parameter is too long for a URL. */
     bool streams; /* The command outputs an object per row. */
 };
 

@@ -355,6 +355,9 @@ uint64_t machine_hash(struct machine *machine);
  * says so, too. */
 struct machine_cut machine_cut_done(const struct machine *machine);
 
+/* Returns a store time after which no message of the topic has been deleted; 0 if none ever was. */
+uint64_t machine_deleted_until_ms(const struct machine *machine, const struct topic *topic);
+
 /* How far a CUT to `position` would go now (log_first: by this and further ones). What stays: the
  * newest segment, all from the first one with a pending half or a delayed message on, and those
  * that hold the body of a message that stays. */

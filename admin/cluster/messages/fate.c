@@ -235,8 +235,8 @@ static struct verdict of_retry(const struct stored_copy *retry)
     }
     // A consumer's filter is for the original. It gets whatever its retry topic has.
     json_t *trail =
-        json_pack("{s:b, s:b, s:b}", "subscribes", true, "connected",
-                  has(retry->trail, "connected"), "untracked", has(retry->trail, "untracked"));
+        json_pack("{s:b,s:b,s:b}", "subscribes", true, "connected", has(retry->trail, "connected"),
+                  "untracked", has(retry->trail, "untracked"));
     struct verdict verdict = of_queued(&(struct stored_copy){retry->message, trail, retry->queue});
     json_decref(trail);
     if (verdict.fate == FATE_FINISHED) {

@@ -6,7 +6,6 @@
 #include "broker/core/consume/serving.h"
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/consumers/subscriptions.h"
-#include "broker/machine/runs/queue_history.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/json_text.h"

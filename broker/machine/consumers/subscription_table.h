@@ -46,8 +46,9 @@ void subscriptions_close(struct machine *machine);
 
 /* --- subscriptions.c ---------------------------------------------------------------------- */
 
-/* Call when the feature level has reached 8. */
-void subscriptions_begin(struct machine *machine);
+/* Makes it dismissed and long unserved. It stays owed what has been copied for it. */
+void subscription_abandon(struct machine *machine, struct subscription_row *row,
+                          const struct topic *topic);
 /* Begins the subscriptions of the groups that read a new topic in other broker groups. */
 void subscriptions_topic_grown(struct machine *machine, struct topic *topic);
 
@@ -65,6 +66,11 @@ void subscription_follow(struct machine *machine, struct slice group, const stru
 void subscription_note_missed(struct machine *machine, struct subscription_row *row,
                               struct eviction eviction, uint64_t count);
 void subscription_mute(struct machine *machine, struct subscription_row *row);
+
+/* --- metadata/first_subscriptions.c ------------------------------------------------------- */
+
+/* Call when the feature level has reached 8. */
+void subscriptions_begin(struct machine *machine);
 
 /* --- trails.c ----------------------------------------------------------------------------- */
 

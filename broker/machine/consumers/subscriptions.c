@@ -4,7 +4,6 @@
 #include "broker/machine/consumers/readers.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/state/feature.h"
-#include "broker/machine/state/item_store.h"
 #include "common/base/min_max.h"
 #include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/names.h"
@@ -118,48 +117,12 @@ void subscription_follow(struct machine *machine, struct slice group, const stru
 
 /* --- Beginning ---------------------------------------------------------------------------- */
 
-/* Whether retention has deleted messages that the group had not read. */
-static bool is_overtaken(const struct offset_row *offsets, const struct topic *topic)
+void subscription_abandon(struct machine *machine, struct subscription_row *row,
+                          const struct topic *topic)
 {
-    bool overtaken = false;
-    for (uint32_t id = 0; id < topic->queue_count; id++) {
-        int64_t offset = offsets == NULL ? 0 : offset_row_state(offsets, &topic->queues[id]).offset;
-        overtaken |= offset >= 0 && offset < topic->queues[id].offset_first;
-    }
-    return overtaken;
-}
-
-/* Apply cannot see consumers. If the group has any, they serve it again within seconds. */
-static void adopt(struct machine *machine, enum item_kind kind, struct slice key)
-{
-    struct slice group;
-    struct slice name;
-    (void)kind;
-    if (!key_offsets_parse(key, &group, &name) || subscription_find(machine, group, name) != NULL) {
-        return;
-    }
-    struct subscription_row *row = subscription_begin(machine, group, name);
-    const struct topic *topic = topic_find(machine, name);
-    // It stays owed what has been copied for it. A pull consumer with a filter looks overtaken too,
-    // but has worked since.
-    if (row != NULL &&
-        group_last_used_ms(machine, group) <= machine_deleted_until_ms(machine, topic) &&
-        is_overtaken(offset_row_find(machine, group, name), topic) &&
-        lapse(machine, row, topic, queue_packed_end)) {
+    if (lapse(machine, row, topic, queue_packed_end)) {
         row->served_ms = 0;
         row->muted = true;
-    }
-}
-
-void subscriptions_begin(struct machine *machine)
-{
-    items_visit_sorted(machine, &machine->offsets, ITEM_READER, adopt);
-    const struct item *item;
-    for (uint64_t after = 0; (item = machine_item_next(machine, ITEMS_SHARED, after)) != NULL;
-         after = item->sequence) {
-        if (item->present && item->node.key.data[0] == ITEM_READER) {
-            adopt(machine, ITEM_READER, item->node.key);
-        }
     }
 }
 

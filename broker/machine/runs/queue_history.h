@@ -103,7 +103,4 @@ WARN_UNUSED enum status machine_run_from(const struct machine *machine, uint64_t
 /* True if all messages of the run have been deleted. */
 bool machine_run_is_dead(const struct machine *machine, const struct pack_run *run);
 
-/* Returns a store time after which no message of the topic has been deleted; 0 if none ever was. */
-uint64_t machine_deleted_until_ms(const struct machine *machine, const struct topic *topic);
-
 #endif

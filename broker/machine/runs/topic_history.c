@@ -185,18 +185,6 @@ struct eviction topic_last_eviction(const struct topic *topic)
     return topic->history == NULL ? (struct eviction){0} : topic->history->last_eviction;
 }
 
-uint64_t machine_deleted_until_ms(const struct machine *machine, const struct topic *topic)
-{
-    bool any = false;
-    for (uint32_t id = 0; id < topic->queue_count; id++) {
-        any |= topic->queues[id].offset_first > 0;
-    }
-    // Only the last deletion has left its times, but no trim has reached beyond the log's start.
-    struct machine_segment oldest = {0};
-    (void)machine_segment_find(machine, machine_cut_done(machine).position / SEGMENT_SIZE, &oldest);
-    return any ? u64_max(u64_max(topic_last_eviction(topic).last_ms, oldest.first_ms), 1) : 0;
-}
-
 static int usage_compare(const void *left, const void *right)
 {
     return le64_get(left) < le64_get(right) ? -1 : le64_get(left) > le64_get(right);
