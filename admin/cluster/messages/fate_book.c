@@ -40,6 +40,7 @@ struct fate_book {
     int64_t deleted_until_ms[SHELVES];
     struct trouble trouble;
     struct trouble hidden_trouble;
+    struct cli_denial denial;
     struct page pages[];
 };
 
@@ -249,6 +250,7 @@ struct fate_book *fate_book_open(const struct cli *cli, const struct fate_scope 
     book->topics[RETRIES] = book->retry_topic.text;
     book->topics[LETTERS] = book->letter_topic.text;
     struct reading reading = {book, book->cli, &book->trouble};
+    reading.cli.denial = &book->denial;
     struct page *end = book->pages + scope->broker_count;
     for (struct page *page = book->pages; page < end; page++) {
         page->broker = scope->brokers[page - book->pages];
@@ -283,6 +285,11 @@ static const char *text_of(const struct trouble *trouble)
 const char *fate_book_trouble(const struct fate_book *book)
 {
     return text_of(&book->trouble);
+}
+
+const char *fate_book_denial(const struct fate_book *book)
+{
+    return book->denial.remark[0] == '\0' ? NULL : book->denial.remark;
 }
 
 static bool any_trail_has(const struct fate_book *book, const char *member)

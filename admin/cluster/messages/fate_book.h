@@ -34,6 +34,8 @@ bool fate_book_has_topic(const struct fate_book *book);
 bool fate_book_has_subscription(const struct fate_book *book);
 /* NULL, or why no verdict can be final. */
 const char *fate_book_trouble(const struct fate_book *book);
+/* NULL, or the remark with which a broker has denied access to the group's progress. */
+const char *fate_book_denial(const struct fate_book *book);
 
 /* `message` is a visible one, as a row of lookup.h. */
 struct verdict fate_of_message(struct fate_book *book, const json_t *message);

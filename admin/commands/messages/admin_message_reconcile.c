@@ -222,6 +222,12 @@ static enum cli_exit judge_list(struct run *run, struct name_list *list)
 static enum cli_exit judge_all(struct run *run, struct name_list *list)
 {
     const struct fate_scope *scope = &run->scope;
+    if (fate_book_denial(run->book) != NULL) {
+        run->cli->denied = true;
+        return run->cli->denial == NULL
+                   ? cli_fail(run->cli, CLI_FAILED, "%s", fate_book_denial(run->book))
+                   : cli_denied(run->cli, CLI_FAILED, fate_book_denial(run->book));
+    }
     if (!fate_book_has_topic(run->book)) {
         return tell_no_topic(run->cli, scope->topic);
     }

@@ -16,18 +16,6 @@ struct machine_cut machine_cut_done(const struct machine *machine)
     return (struct machine_cut){machine->meta.cut_position, machine->meta.log_first};
 }
 
-uint64_t machine_deleted_until_ms(const struct machine *machine, const struct topic *topic)
-{
-    bool any = false;
-    for (uint32_t id = 0; id < topic->queue_count; id++) {
-        any |= topic->queues[id].offset_first > 0;
-    }
-    // Only the last deletion has left its times, but no trim has reached beyond the log's start.
-    struct machine_segment oldest = {0};
-    (void)machine_segment_find(machine, machine_cut_done(machine).position / SEGMENT_SIZE, &oldest);
-    return any ? u64_max(u64_max(topic_last_eviction(topic).last_ms, oldest.first_ms), 1) : 0;
-}
-
 static struct machine_cut plan_cut(const struct machine *machine, uint64_t position,
                                    uint64_t queues_max)
 {

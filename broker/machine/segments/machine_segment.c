@@ -5,6 +5,7 @@
  * looking at any index. A queue that did not grow in a segment costs nothing. */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/segments/segment_tally.h"
+#include "common/base/min_max.h"
 
 #include <stdlib.h>
 
@@ -277,6 +278,18 @@ void segments_close(struct machine *machine)
 uint64_t machine_segment_newest(const struct machine *machine)
 {
     return first_number(machine) + (machine->segment_count == 0 ? 0 : machine->segment_count - 1);
+}
+
+uint64_t machine_deleted_until_ms(const struct machine *machine, const struct topic *topic)
+{
+    bool any = false;
+    for (uint32_t id = 0; id < topic->queue_count; id++) {
+        any |= topic->queues[id].offset_first > 0;
+    }
+    // Only the last deletion has left its times, but no trim has reached beyond the log's start.
+    struct machine_segment oldest = {0};
+    (void)machine_segment_find(machine, machine->meta.cut_position / SEGMENT_SIZE, &oldest);
+    return any ? u64_max(u64_max(topic_last_eviction(topic).last_ms, oldest.first_ms), 1) : 0;
 }
 
 bool machine_segment_find(const struct machine *machine, uint64_t number,

@@ -41,7 +41,7 @@ WITH_A_GROUP_DOWN = {
     "message trace": "Orders order-1", "message tail": "Orders", "message delayed": "Orders",
     "dlq list": "", "dlq show": "Billing", "dlq replay": "Billing --all",
     "dlq purge": "Billing --yes", "dlq discard": "Billing order-1",
-    "message reconcile": "Orders {directory}/late -g Billing",
+    "message reconcile": "Orders /dev/null -g Billing",
     "config list": "", "config get": "fileReservedTime", "config set": "fileReservedTime=100",
     "config unset": "fileReservedTime",
     "user create": "late --file {directory}/late", "user update": "late --status disable",

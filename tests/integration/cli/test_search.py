@@ -88,7 +88,7 @@ class Searches:
             self.assertEqual(self.states("T", "ID0"), {
                 "Ahead": "passed", "Behind": "unread", "Tags": "filtered", "Sql": "filtered",
                 "Cast": "unknown"})
-        self.assertRegex(self.details["Ahead"], "unknown whether .* began")
+        self.assertRegex(self.details["Ahead"], "skips of that time are not known")
 
 
 class Release(Searches, unittest.TestCase):
