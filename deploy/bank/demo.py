@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """A pays B over a cluster whose leaders are killed, and A is killed too; then the books are audited.
 
+Before the audit, three more payments go wrong, and `raftmq message reconcile` must find them.
+
 Services A (bank-payer) and B (bank-payee) have a SQLite database each. All processes are started
 here, on loopback, and only these are ever ended.
 """
@@ -18,6 +20,7 @@ import tempfile
 import time
 
 from chaos import Chaos
+from mishaps import PAYMENTS, Mishaps
 
 GROUPS = ["broker-a", "broker-b", "broker-c"]
 NODES = [1, 2, 3]
@@ -304,7 +307,7 @@ class Demo:
         again = counted.get("duplicates", 0)
         checks = [
             ("sums conserved", a + b == start, f"A {a} + B {b} = {a + b}"),
-            ("transfers all decided", len(paid) + len(refused) == self.options.transfers,
+            ("transfers all decided", len(paid) + len(refused) == self.options.transfers + PAYMENTS,
              f"{len(paid)} paid, {len(refused)} refused"),
             ("every paid one credited once", paid == credits, f"{len(credits)} credits"),
             ("no refused one credited", not refused & set(credits),
@@ -363,6 +366,7 @@ def main():
             demo.run_chaos()
         else:
             demo.run()
+        Mishaps(demo, TOPIC).run()
         holds = demo.audit()
     except (RuntimeError, KeyboardInterrupt, subprocess.SubprocessError) as error:
         demo.say(f"failed: {error or 'interrupted'}")

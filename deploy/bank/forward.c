@@ -31,8 +31,9 @@ static struct raftmq_response *send_half(struct raftmq_client *client, const cha
     char born[NUMBER_SIZE];
     snprintf(born, sizeof born, "%lld000", (long long)time(NULL));
     snprintf(properties, sizeof properties,
-             "UNIQ_KEY\001%s\002transfer\001%s\002TRAN_MSG\001true\002PGROUP\001" PAYER_GROUP,
-             message->event_id, message->transfer);
+             "KEYS\001%s\002UNIQ_KEY\001%s\002transfer\001%s\002TRAN_"
+             "MSG\001true\002PGROUP\001" PAYER_GROUP,
+             message->transfer, message->event_id, message->transfer);
     const struct raftmq_property fields[] = {
         {"producerGroup", PAYER_GROUP}, {"topic", message->topic},  {"queueId", "0"}, {"flag", "0"},
         {"bornTimestamp", born},        {"properties", properties}, {"sysFlag", "4"}};

@@ -15,7 +15,7 @@ struct forwarded {
     const char *topic;
     const char *event_id;
     const char *body;
-    const char *transfer; /* The transfer's id, which is added as a property. */
+    const char *transfer; /* The transfer's id, which is added as a property and as the key. */
 };
 
 /* Sends the half message to the broker group that `turn` selects, and returns false if that is not

@@ -2,7 +2,8 @@
  *
  * A message may come more than once (that is what at-least-once means), so the transfer's id is the
  * key of the row that credits it; a second delivery is counted and changes nothing. Now and then B
- * fails on purpose and is given the message again. */
+ * fails on purpose and is given the message again. It always fails on a transfer that is listed in
+ * the table `poison`. */
 #include "client/include/raftmq.h"
 #include "deploy/bank/database.h"
 #include "deploy/bank/forward.h"
@@ -18,6 +19,7 @@ static const char schema[] =
     "CREATE TABLE IF NOT EXISTS account (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL);"
     "INSERT OR IGNORE INTO account VALUES (1, 0);"
     "CREATE TABLE IF NOT EXISTS credit (transfer TEXT PRIMARY KEY, amount INTEGER NOT NULL);"
+    "CREATE TABLE IF NOT EXISTS poison (transfer TEXT PRIMARY KEY);"
     "CREATE TABLE IF NOT EXISTS counter (name TEXT PRIMARY KEY, value INTEGER NOT NULL);"
     "INSERT OR IGNORE INTO counter VALUES ('deliveries', 0), ('duplicates', 0), ('failures', 0);";
 
@@ -54,6 +56,16 @@ static void credit(sqlite3 *database, const struct raftmq_received *message)
     sqlite3_finalize(update);
 }
 
+static bool is_poisoned(sqlite3 *database, const struct raftmq_received *message)
+{
+    sqlite3_stmt *select =
+        database_prepare(database, "SELECT count(*) FROM poison WHERE transfer = ?1");
+    sqlite3_bind_text(select, 1, transfer_of(message), -1, SQLITE_STATIC);
+    bool poisoned = database_change(database, select) && sqlite3_column_int(select, 0) > 0;
+    sqlite3_finalize(select);
+    return poisoned;
+}
+
 static enum raftmq_consumed on_message(void *context, const struct raftmq_received *message)
 {
     struct payee *payee = context;
@@ -61,7 +73,7 @@ static enum raftmq_consumed on_message(void *context, const struct raftmq_receiv
     sqlite3_mutex_enter(payee->mutex);
     int64_t deliveries =
         database_number(database, "SELECT value FROM counter WHERE name = 'deliveries'", 0);
-    bool fails = deliveries % FAIL_EVERY == FAIL_EVERY - 1;
+    bool fails = deliveries % FAIL_EVERY == FAIL_EVERY - 1 || is_poisoned(database, message);
     database_run(database, "BEGIN IMMEDIATE");
     count(database, "deliveries");
     if (fails) {

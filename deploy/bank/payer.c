@@ -47,6 +47,7 @@ struct payer {
     sqlite3_mutex *mutex; /* Checks run on other threads; one SQLite transaction at a time. */
     const char *topic;
     long count;
+    long lost; /* The transfer whose commit is lost and which the checker denies; 0: none. */
     long
         die_after; /* Number of the transfer after whose local commit this process dies; 0: none. */
 };
@@ -106,7 +107,9 @@ static enum raftmq_transaction execute(void *context, const struct raftmq_send_r
     if (transfer->number == transfer->payer->die_after) {
         kill(getpid(), SIGKILL); // Between the local commit and telling the broker.
     }
-    return transfer->number % UNKNOWN_EVERY == 0 ? RAFTMQ_TRANSACTION_UNKNOWN : outcome;
+    bool silent =
+        transfer->number % UNKNOWN_EVERY == 0 || transfer->number == transfer->payer->lost;
+    return silent ? RAFTMQ_TRANSACTION_UNKNOWN : outcome;
 }
 
 static enum raftmq_transaction execute_forwarded(void *context)
@@ -118,6 +121,11 @@ static enum raftmq_transaction execute_forwarded(void *context)
 static enum raftmq_transaction check(void *context, const struct raftmq_received *message)
 {
     struct payer *payer = context;
+    char lost[ID_SIZE];
+    snprintf(lost, sizeof lost, "transfer-%05ld", payer->lost);
+    if (strcmp(transfer_of(message), lost) == 0) {
+        return RAFTMQ_TRANSACTION_ROLLBACK; // Wrong on purpose: the database says "paid".
+    }
     char slow[ID_SIZE];
     snprintf(slow, sizeof slow, "transfer-%05ld", (long)payer->running_slowly);
     return strcmp(transfer_of(message), slow) == 0 ? RAFTMQ_TRANSACTION_ROLLBACK
@@ -175,7 +183,7 @@ static long first_number(const struct payer *payer)
 static int usage(void)
 {
     fputs("usage: bank-payer -n NAMESRV -d DATABASE -t TOPIC -c COUNT [-k DIE_AFTER] [-w PAUSE_MS]"
-          " [-l LINGER_MS]\n",
+          " [-l LINGER_MS] [-f FIRST] [-x LOST]\n",
           stderr);
     return 2;
 }
@@ -185,9 +193,10 @@ int main(int argc, char **argv)
     struct payer payer = {0};
     const char *nameservers = NULL;
     const char *path = NULL;
+    long first = 0;
     long wait_ms = 0;
     long linger_ms = 0;
-    for (int option; (option = getopt(argc, argv, "n:d:t:c:k:w:l:")) != -1;) {
+    for (int option; (option = getopt(argc, argv, "n:d:t:c:k:w:l:f:x:")) != -1;) {
         switch (option) {
         case 'n':
             nameservers = optarg;
@@ -209,6 +218,12 @@ int main(int argc, char **argv)
             break;
         case 'l':
             linger_ms = strtol(optarg, NULL, 10);
+            break;
+        case 'f':
+            first = strtol(optarg, NULL, 10);
+            break;
+        case 'x':
+            payer.lost = strtol(optarg, NULL, 10);
             break;
         default:
             return usage();
@@ -234,7 +249,7 @@ int main(int argc, char **argv)
         return EXIT_FAILURE;
     }
     payer.client = client;
-    for (long number = first_number(&payer); number <= payer.count; number++) {
+    for (long number = first > 0 ? first : first_number(&payer); number <= payer.count; number++) {
         pay(&payer, producer, number);
         pause_ms(wait_ms);
     }

@@ -1,6 +1,7 @@
 """The demo, smaller and with the binaries under test: its audit must hold."""
 
 import os
+import re
 import subprocess
 import sys
 import unittest
@@ -19,6 +20,12 @@ class Demo(unittest.TestCase):
                               capture_output=True, text=True, check=False, timeout=240)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertIn("The audit holds.", done.stdout)
+        self.assertEqual(
+            re.findall(r"(?m)^ *\d+ +transfer-\d+ +(?!finished)(\w+ \w+) .*?(raftmq \w+ \w+)",
+                       done.stdout),
+            [("rolled back", "raftmq txn resend"), ("given up", "raftmq message resend"),
+             ("dead letter", "raftmq dlq replay")], done.stdout)
+        self.assertIn("reconcile exits with 0", done.stdout)
         return done.stdout
 
     def test_the_audit_holds(self):
