@@ -42,7 +42,7 @@ static struct subscription_row *note(struct broker *broker, struct slice group, 
         return NULL;
     }
     row->seen_ms = broker_now_ms(broker);
-    bool due = row->lapsed || row->muted ||
+    bool due = row->lapsed || row->muted || row->lost_ms > row->served_ms ||
                row->seen_ms >= row->served_ms + backlogs_serve_period_ms(broker);
     if (due && take_turn(broker, &row->proposed_ms)) {
         propose(broker, &(struct operation_serve){group, topic, .queue_id = -1});

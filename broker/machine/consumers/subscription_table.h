@@ -46,9 +46,6 @@ void subscriptions_close(struct machine *machine);
 
 /* --- subscriptions.c ---------------------------------------------------------------------- */
 
-/* Makes it dismissed and long unserved. It stays owed what has been copied for it. */
-void subscription_abandon(struct machine *machine, struct subscription_row *row,
-                          const struct topic *topic);
 /* Begins the subscriptions of the groups that read a new topic in other broker groups. */
 void subscriptions_topic_grown(struct machine *machine, struct topic *topic);
 

@@ -2,7 +2,6 @@
 #include "broker/machine/consumers/offset_row.h"
 #include "broker/machine/consumers/reader_items.h"
 #include "broker/machine/consumers/readers.h"
-#include "broker/machine/runs/queue_history.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/min_max.h"
 #include "common/remoting/attributes/group_attributes.h"
@@ -52,14 +51,13 @@ static void serve(struct machine *machine, struct subscription_row *row)
 }
 
 /* Returns false if there is no room for the ends. The group is then still owed everything. */
-static bool lapse(struct machine *machine, struct subscription_row *row, const struct topic *topic,
-                  int64_t (*end_of)(const struct queue *queue))
+static bool lapse(struct machine *machine, struct subscription_row *row, const struct topic *topic)
 {
     if (!subscription_grow(machine, row, topic->queue_count)) {
         return false;
     }
     for (uint32_t id = 0; id < row->queue_count; id++) {
-        row->queues[id].end = id < topic->queue_count ? end_of(&topic->queues[id]) : 0;
+        row->queues[id].end = id < topic->queue_count ? topic->queues[id].offset_next : 0;
     }
     row->lapsed = true;
     subscription_touch(machine, row);
@@ -117,15 +115,6 @@ void subscription_follow(struct machine *machine, struct slice group, const stru
 
 /* --- Beginning ---------------------------------------------------------------------------- */
 
-void subscription_abandon(struct machine *machine, struct subscription_row *row,
-                          const struct topic *topic)
-{
-    if (lapse(machine, row, topic, queue_packed_end)) {
-        row->served_ms = 0;
-        row->muted = true;
-    }
-}
-
 static void begin_reader(void *context, struct slice group, const struct topic *topic)
 {
     subscription_begin(context, group, topic->node.key);
@@ -160,11 +149,6 @@ void apply_serve(struct machine *machine, const struct operation *operation,
     serve(machine, row);
 }
 
-static int64_t queue_end(const struct queue *queue)
-{
-    return queue->offset_next;
-}
-
 void apply_lapse(struct machine *machine, const struct operation *operation,
                  struct operation_result *result)
 {
@@ -172,7 +156,7 @@ void apply_lapse(struct machine *machine, const struct operation *operation,
     struct subscription_row *row = subscription_find(machine, told->group, told->topic);
     if (row == NULL || row->lapsed || row->served_ms != told->served_ms) {
         result->status = STATUS_STALE;
-    } else if (!lapse(machine, row, topic_find(machine, told->topic), queue_end)) {
+    } else if (!lapse(machine, row, topic_find(machine, told->topic))) {
         result->status = STATUS_LIMIT;
     }
 }

@@ -25,15 +25,15 @@ struct subscription_row {
     struct map_node node;
     struct slice group;
     struct slice topic;
-    /* When the log last showed a consumer or a moving offset. 0: it was abandoned before the
-     * upgrade. */
+    /* When the log last showed a consumer or a moving offset. */
     uint64_t served_ms;
     bool lapsed; /* It has been unserved for so long that it is owed no further message. */
     bool muted;  /* The operator knows of this absence, so its losses go to `missed`. */
     struct missed missed;
     struct trail trail;
-    /* These two are this replica's own, and apply never reads them. */
+    /* These three are this replica's own, and apply never reads them. */
     uint64_t seen_ms;     /* When it last saw a consumer. */
+    uint64_t lost_ms;     /* When it last saw a loss, after which a return is logged at once. */
     uint64_t proposed_ms; /* When it last proposed a change, by its monotonic clock. */
     /* private from here */
     bool begun; /* Otherwise the row has only a trail. */

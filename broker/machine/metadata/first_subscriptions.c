@@ -25,10 +25,9 @@ static void adopt(struct machine *machine, enum item_kind kind, struct slice key
     }
     struct subscription_row *row = subscription_begin(machine, group, name);
     const struct topic *topic = topic_find(machine, name);
-    // A pull consumer with a filter looks overtaken too, but it has worked since.
-    if (row != NULL && is_overtaken(offset_row_find(machine, group, name), topic) &&
-        group_last_used_ms(machine, group) <= machine_deleted_until_ms(machine, topic)) {
-        subscription_abandon(machine, row, topic);
+    // This is a guess, since a pull consumer with a filter looks overtaken too. So it stays owed.
+    if (row != NULL && is_overtaken(offset_row_find(machine, group, name), topic)) {
+        subscription_mute(machine, row);
     }
 }
 

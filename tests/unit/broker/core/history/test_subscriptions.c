@@ -270,19 +270,16 @@ TEST(an_overtaken_group_that_still_works_stays_owed_at_the_upgrade)
 {
     harness_raise_level_to(scene.harness, 7);
     scene_topic("T", "");
-    set_attribute("G", "offsets.elsewhere", "false"); // A consumer would create its group.
     commit("G", "T", "0");
-    commit("Forgotten", "T", "0");
     scene_send("T", "", "dropped by its filter");
-    age(HOUR_MS);
     scene_grow(3);
-    age(HOUR_MS);
-    commit_in("G", "T", "1", "0");
     scene.leader->settings.spare_ms = 30 * DAY_MS;
-    scene_send("T", "", "payment");
+    scene_send("T", "", "one");
     harness_raise_level(scene.harness);
-    assert_int_equal(owed(), 1);
-    assert_true(reports("\"examples\":[\"Forgotten\"]"));
+    scene_advance(PAUSE_MS);
+    scene_send("T", "", "two");
+    scene_grow(3);
+    assert_string_equal(scene_read_all(), "one two");
 }
 
 TEST(dismissing_an_earlier_loss_silences_no_later_absence)
@@ -292,7 +289,7 @@ TEST(dismissing_an_earlier_loss_silences_no_later_absence)
     scene_send("T", "", "one");
     scene_grow(3);
     scene_advance(PAUSE_MS);
-    commit("G", "T", "1");
+    pull("1", "*"); // It finds nothing, and moves no offset.
     dismiss();
     scene_send("T", "", "two");
     scene_grow(3);
