@@ -138,7 +138,7 @@ static const json_t *gap_of(const struct stored_copy *copy)
 
 static const char *user_of(const json_t *gap)
 {
-    return is(gap, "user", "") ? "-" : json_member_word(gap, "user");
+    return is(gap, "user", "") ? "anonymous" : json_member_word(gap, "user");
 }
 
 static struct verdict of_ahead(const struct stored_copy *copy)

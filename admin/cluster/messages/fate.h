@@ -63,7 +63,7 @@ struct fate_facts {
 
 struct verdict fate_judge(const struct fate_facts *facts);
 
-/* Whether the fate will change without a person. */
+/* Whether the fate will change without an operator. */
 bool verdict_is_under_way(const struct verdict *verdict);
 
 /* Whether a filter drops a row of lookup.h. An expression that cannot be read drops nothing. */

@@ -35,8 +35,9 @@ struct fate_book {
     const char *topics[SHELVES];
     struct name retry_topic;
     struct name letter_topic;
-    json_t *hidden;  /* By key or id: arrays of half messages and delayed messages. */
-    json_t *retries; /* By id: arrays of delayed retries. */
+    json_t *hidden;    /* By key or id: arrays of half messages and delayed messages. */
+    json_t *retries;   /* By id: arrays of delayed retries. */
+    json_t *new_queue; /* The progress in a queue that is younger than the book. */
     int64_t deleted_until_ms[SHELVES];
     struct trouble trouble;
     struct trouble hidden_trouble;
@@ -240,6 +241,7 @@ struct fate_book *fate_book_open(const struct cli *cli, const struct fate_scope 
     book->scope = *scope;
     book->hidden = json_object();
     book->retries = json_object();
+    book->new_queue = json_pack("{s:i, s:i}", "offset", -1, "unacknowledged", -1);
     bool named = topic_retry_of(slice_text(scope->group), &book->retry_topic) &&
                  topic_dead_letter_of(slice_text(scope->group), &book->letter_topic);
     (void)snprintf(book->trouble.text, sizeof book->trouble.text, "%s",
@@ -274,6 +276,7 @@ void fate_book_close(struct fate_book *book)
     }
     json_decref(book->hidden);
     json_decref(book->retries);
+    json_decref(book->new_queue);
     free(book);
 }
 
@@ -349,6 +352,9 @@ static struct stored_copy locate(struct reading *reading, enum shelf shelf, cons
     json_int_t offset = json_member_number(message, "offset");
     copy.queue = json_array_get(json_object_get(copy.trail, "queues"),
                                 (size_t)json_member_number(message, "queue"));
+    if (copy.queue == NULL && fate_book_trouble(reading->book) == NULL) {
+        copy.queue = reading->book->new_queue;
+    }
     json_int_t first = json_member_number(copy.queue, "unacknowledged");
     if (page != NULL && json_object_get(message, "dueTime") == NULL && first >= 0 &&
         first <= offset && offset < json_member_number(copy.queue, "offset")) {

@@ -176,10 +176,11 @@ static enum cli_exit conclude(const struct run *run)
         cli_fail(cli, CLI_OK, "keys that consumers get more than once (COPIES): %lld",
                  (long long)run->repeated);
     }
-    return unknown > 0 ? cli_fail(cli, CLI_UNREACHABLE,
-                                  "the result is incomplete; unknown: %lld, needing a person: %lld",
-                                  unknown, stuck)
-           : stuck > 0 ? cli_fail(cli, CLI_DEGRADED, "payments that need a person: %lld", stuck)
+    return unknown > 0
+               ? cli_fail(cli, CLI_UNREACHABLE,
+                          "the result is incomplete; unknown: %lld, needing an operator: %lld",
+                          unknown, stuck)
+           : stuck > 0 ? cli_fail(cli, CLI_DEGRADED, "payments that need an operator: %lld", stuck)
            : run->under_way > 0
                ? cli_fail(cli, CLI_PENDING, "payments under way: %lld; run this again later",
                           (long long)run->under_way)
@@ -316,8 +317,8 @@ const struct cli_command message_reconcile_commands[] = {
               "with its remedy, and changes nothing. Once retention has deleted messages, a key\n"
               "that is not found is unknown, unless --since rules that out.\n"
               "\n"
-              "It exits with 0 if all are finished, 6 if some are under way, 5 if some need a\n"
-              "person, and 4 if some are unknown.\n",
+              "It exits with 0 if all are finished, 6 if some are under way, 5 if some need an\n"
+              "operator, and 4 if some are unknown.\n",
      .flags = flags,
      .options_size = sizeof(struct reconcile_options),
      .arguments_min = 1,
