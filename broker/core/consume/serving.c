@@ -4,6 +4,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/consume/queue_start.h"
 #include "broker/core/stats/first_match.h"
+#include "broker/machine/consumers/losses.h"
 #include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/min_max.h"
@@ -32,6 +33,18 @@ static bool take_turn(const struct broker *broker, uint64_t *last_ms)
     return over;
 }
 
+/* The log must then show the return, or dismissing that loss would silence the next absence. */
+static bool has_lost_since_served(const struct broker *broker, const struct subscription_row *row)
+{
+    const struct work_owner owner = {WORK_MESSAGES, row->group, row->topic};
+    bool lost = false;
+    for (unsigned rule = 0; rule <= LOSS_RULE_LAST; rule++) {
+        const struct loss *loss = machine_loss_find(broker->machine, &owner, (enum loss_rule)rule);
+        lost |= loss != NULL && loss->deleted_ms > row->served_ms;
+    }
+    return lost;
+}
+
 /* Returns NULL if there is no subscription, or the consumers broadcast and so do not serve it. */
 static struct subscription_row *note(struct broker *broker, struct slice group, struct slice topic)
 {
@@ -41,8 +54,9 @@ static struct subscription_row *note(struct broker *broker, struct slice group, 
     if (row == NULL || (members != NULL && members->message_model == MODEL_BROADCASTING)) {
         return NULL;
     }
+    bool returns = broker_now_ms(broker) >= row->seen_ms + PAUSE_MS;
     row->seen_ms = broker_now_ms(broker);
-    bool due = row->lapsed || row->muted || row->lost_ms > row->served_ms ||
+    bool due = row->lapsed || row->muted || (returns && has_lost_since_served(broker, row)) ||
                row->seen_ms >= row->served_ms + backlogs_serve_period_ms(broker);
     if (due && take_turn(broker, &row->proposed_ms)) {
         propose(broker, &(struct operation_serve){group, topic, .queue_id = -1});

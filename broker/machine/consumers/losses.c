@@ -185,9 +185,6 @@ void losses_note_reader(struct machine *machine, const struct work_owner *owner,
     if (row != NULL && row->muted) {
         subscription_note_missed(machine, row, eviction, count);
     } else {
-        if (row != NULL && count > 0) {
-            row->lost_ms = machine->meta.clock_ms;
-        }
         losses_note(machine, owner, eviction, count);
     }
 }

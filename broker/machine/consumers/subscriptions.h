@@ -31,9 +31,8 @@ struct subscription_row {
     bool muted;  /* The operator knows of this absence, so its losses go to `missed`. */
     struct missed missed;
     struct trail trail;
-    /* These three are this replica's own, and apply never reads them. */
+    /* These two are this replica's own, and apply never reads them. */
     uint64_t seen_ms;     /* When it last saw a consumer. */
-    uint64_t lost_ms;     /* When it last saw a loss, after which a return is logged at once. */
     uint64_t proposed_ms; /* When it last proposed a change, by its monotonic clock. */
     /* private from here */
     bool begun; /* Otherwise the row has only a trail. */

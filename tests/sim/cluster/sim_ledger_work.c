@@ -171,7 +171,6 @@ static void upgrade(struct ledger_group *group)
         if (work->owner.kind == WORK_MESSAGES && work->reads_from != 0 &&
             is_overtaken(group, &work->owner)) {
             work->abandoned = true;
-            work->lapsed_at = group->position;
         }
     }
 }
@@ -271,8 +270,7 @@ void ledger_work_delete(struct ledger_group *group, struct ledger_queue *queue, 
             work->unowed++;
         }
         // A later reader may come too late for a trim.
-        if (work->reads_from <= item->position && is_owed(work, item) &&
-            (!work->abandoned || item->spared)) {
+        if (work->reads_from <= item->position && is_owed(work, item)) {
             sim_sparing_check_loss(group, &work->owner, item->logged_ms);
         }
         ledger_work_lose(group, &work->owner, item->logged_ms);
