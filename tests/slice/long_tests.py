@@ -9,6 +9,7 @@ COSTLY = {
     "integration/upgrade/test_upgrade.": "fills a whole schedule of delays",
     "interop/kubernetes/": "installs Helm and a Kubernetes control plane",
     "interop/failover/test_client_failover.": "takes minutes",
+    "interop/findings/test_fate_table.": "takes minutes",
     "interop/network/test_deployments.": "needs the deployment tools",
     "interop/packaging/": "builds the image",
     "interop/migration/": "starts clusters of Apache brokers",

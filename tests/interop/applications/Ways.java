@@ -11,9 +11,12 @@ import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
 import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.message.MessageView;
+import org.apache.rocketmq.client.apis.producer.Producer;
+import org.apache.rocketmq.client.apis.producer.TransactionResolution;
 import org.apache.rocketmq.client.consumer.*;
 import org.apache.rocketmq.client.consumer.listener.*;
 import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
+import org.apache.rocketmq.client.java.impl.producer.SendReceiptImpl;
 import org.apache.rocketmq.client.producer.*;
 import org.apache.rocketmq.common.message.*;
 import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
@@ -28,6 +31,8 @@ public class Ways {
     static final Map<String, Integer> SERIALS = new ConcurrentHashMap<>();
     static ClientConfiguration grpc;
     static TransactionMQProducer producer;
+    static TransactionMQProducer payer;
+    static Producer grpcPayer;
 
     interface Step {
         void run() throws Exception;
@@ -73,10 +78,12 @@ public class Ways {
         final Deque<Step> members = new ArrayDeque<>();
         final Queue<String> finished = new ConcurrentLinkedQueue<>();
         final Set<String> failedOnce = ConcurrentHashMap.newKeySet();
+        final Set<String> held = ConcurrentHashMap.newKeySet();
         final Queue<Event> events = new ConcurrentLinkedQueue<>();
         final Semaphore turn = new Semaphore(1, true);
         volatile String behaviour = "well";
         int starts;
+        int maxRetries = -1;
 
         Group(String name) {
             this.name = name;
@@ -88,6 +95,10 @@ public class Ways {
                     turn.acquire();
                     Thread.sleep(1000);
                     turn.release();
+                }
+                if (behaviour.equals("stuck") && body.endsWith(":2")) {
+                    held.add(body);
+                    Thread.sleep(Long.MAX_VALUE);
                 }
                 Thread.sleep(behaviour.equals("hung") ? Long.MAX_VALUE : behaviour.equals("long") ? 100_000 : 0);
             } catch (InterruptedException stopped) {
@@ -119,6 +130,7 @@ public class Ways {
             var consumer = new DefaultMQPushConsumer(name, SIGNER, new AllocateMessageQueueAveragely());
             consumer.setInstanceName(instance());
             consumer.setConsumeThreadMin(threads);
+            consumer.setMaxReconsumeTimes(maxRetries);
             consumer.subscribe(topic, tags);
             if (way.equals("broadcast")) {
                 consumer.setMessageModel(MessageModel.BROADCASTING);
@@ -145,6 +157,9 @@ public class Ways {
             var consumer = new DefaultMQPullConsumer(name, SIGNER);
             var topics = Set.of(topic, "%RETRY%" + name);
             consumer.setInstanceName(instance());
+            if (maxRetries >= 0) {
+                consumer.setMaxReconsumeTimes(maxRetries);
+            }
             consumer.setRegisterTopics(new HashSet<>(topics));
             consumer.start();
             return new Loop(0, () -> {
@@ -203,7 +218,7 @@ public class Ways {
                 .setConsumerGroup(name).setSubscriptionExpressions(Map.of(topic, new FilterExpression(tags)))
                 .setAwaitDuration(Duration.ofSeconds(5)).build();
             return new Loop(0, () -> {
-                var messages = consumer.receive(batch, Duration.ofSeconds(15));
+                var messages = consumer.receive(batch, Duration.ofSeconds(behaviour.equals("stuck") ? 3600 : 15));
                 for (MessageView message : messages) {
                     if (handle(message)) {
                         consumer.ack(message);
@@ -253,7 +268,7 @@ public class Ways {
 
     static void send(String topic, String tag) throws Exception {
         int serial = SERIALS.merge(topic, 1, Integer::sum) - 1;
-        Message message = new Message(topic, tag, (topic + ":" + serial).getBytes(UTF_8));
+        Message message = new Message(topic, tag, topic + "-" + serial, (topic + ":" + serial).getBytes(UTF_8));
         if (tag.equals("fifo")) {
             MessageAccessor.putProperty(message, MessageConst.PROPERTY_SHARDING_KEY, "key");
         }
@@ -267,6 +282,56 @@ public class Ways {
         SENT.merge(topic, 1, Integer::sum);
     }
 
+    static String payOverRemoting(String topic, String key, String how) throws Exception {
+        if (payer == null) {
+            payer = new TransactionMQProducer("Payers", SIGNER);
+            payer.setSendMsgTimeout(20_000);
+            payer.setTransactionListener(new TransactionListener() {
+                public LocalTransactionState executeLocalTransaction(Message message, Object how) {
+                    return how.equals("commit") ? LocalTransactionState.COMMIT_MESSAGE
+                        : how.equals("rollback") ? LocalTransactionState.ROLLBACK_MESSAGE : LocalTransactionState.UNKNOW;
+                }
+
+                public LocalTransactionState checkLocalTransaction(MessageExt message) {
+                    return LocalTransactionState.UNKNOW;
+                }
+            });
+            payer.start();
+        }
+        Message message = new Message(topic, "tag", key, key.getBytes(UTF_8));
+        if (how.equals("delay")) {
+            message.setDelayTimeSec(3600);
+            return payer.send(message).getMsgId();
+        }
+        if (how.equals("abandon")) {
+            MessageClientIDSetter.setUniqID(message);
+            return MessageClientIDSetter.getUniqID(message);
+        }
+        var result = payer.sendMessageInTransaction(message, how);
+        return result.getMsgId() + " " + message.getTransactionId();
+    }
+
+    static String payOverGrpc(String topic, String key, String how) throws Exception {
+        var provider = ClientServiceProvider.loadService();
+        if (grpcPayer == null) {
+            grpcPayer = provider.newProducerBuilder().setClientConfiguration(grpc).setTopics(topic)
+                .setTransactionChecker(message -> TransactionResolution.UNKNOWN).build();
+        }
+        var message = provider.newMessageBuilder().setTopic(topic).setKeys(key).setBody(key.getBytes(UTF_8));
+        if (how.equals("delay")) {
+            message.setDeliveryTimestamp(System.currentTimeMillis() + 3_600_000);
+            return grpcPayer.send(message.build()).getMessageId().toString();
+        }
+        var transaction = grpcPayer.beginTransaction();
+        var receipt = (SendReceiptImpl) grpcPayer.send(message.build(), transaction);
+        if (how.equals("commit")) {
+            transaction.commit();
+        } else if (how.equals("rollback")) {
+            transaction.rollback();
+        }
+        return receipt.getMessageId() + " " + receipt.getTransactionId();
+    }
+
     static Group group(String name) {
         return GROUPS.computeIfAbsent(name, Group::new);
     }
@@ -275,6 +340,14 @@ public class Ways {
         switch (words[0]) {
             case "start" -> group(words[1]).start(words[2], words[3], words[4], Integer.parseInt(words[5]));
             case "behave" -> group(words[1]).behaviour = words[2];
+            case "limit" -> group(words[1]).maxRetries = Integer.parseInt(words[2]);
+            case "pay" -> {
+                return words[1].equals("grpc") ? payOverGrpc(words[2], words[3], words[4])
+                    : payOverRemoting(words[2], words[3], words[4]);
+            }
+            case "held" -> {
+                return group(words[1]).held.size();
+            }
             case "stop" -> {
                 List<Future<?>> stops = new ArrayList<>();
                 for (int i = 1; i < words.length; i++) {

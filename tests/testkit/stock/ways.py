@@ -39,13 +39,19 @@ class Ways(Agent):
     """Its further commands:
 
         behave GROUP HOW        well, slow (one message a second), long (100 s each), hung, failing,
-                                flaky (every tenth fails once), poisoned (number 2 always fails), or
+                                flaky (every tenth fails once), poisoned (number 2 always fails),
+                                stuck (number 2 never returns), or
                                 pausing (a simple consumer rests for 90 s once it has caught up)
+        limit GROUP COUNT       the retries of the remoting members that start after it
         stop GROUP...           the oldest member of each
         send TOPIC TAG COUNT    numbered from 0; the tags "fifo" and "transaction" select that type,
-                                and "fifo" and "pinned" go to queue 0 of broker-a
+                                and "fifo" and "pinned" go to queue 0 of broker-a; the key is
+                                TOPIC-NUMBER
+        pay CLIENT TOPIC KEY HOW
+                                over remoting or grpc: commit, rollback, open, delay, or abandon
+                                (remoting only: it is never sent); returns the message's ids
         flow TOPIC TAG MS       one message at that interval, until `ebb TOPIC`
-        sent TOPIC              counts messages, as does `failures GROUP`
+        sent TOPIC              counts messages, as do `failures GROUP` and `held GROUP`
         recent GROUP KIND S     counts the listener's calls of the last S seconds that have
                                 finished, failed or failed-again
     """
