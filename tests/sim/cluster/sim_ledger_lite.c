@@ -250,11 +250,13 @@ static void evict(const struct ledger_group *group, const struct chat *chat, str
 
 void ledger_lite_delete(struct ledger_group *group, uint64_t horizon)
 {
-    for (size_t i = 0; group->lite != NULL && !group->deletion.purges && i < SIM_LITE_NAMES; i++) {
+    for (size_t i = 0; group->lite != NULL && i < SIM_LITE_NAMES; i++) {
         const struct chat *chat = &group->lite->chats[i];
         for (int64_t at = chat->first; at < chat->next && chat->items[at].position < horizon;
              at++) {
-            if (chat->items[at].position >= group->lite_horizon) {
+            if (group->deletion.purges) { // It also covers what a trim has left to the sweep.
+                chat->items[at].evicted = false;
+            } else if (chat->items[at].position >= group->lite_horizon) {
                 evict(group, chat, &chat->items[at]);
             }
         }
