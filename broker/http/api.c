@@ -23,7 +23,6 @@ enum {
      * silent. */
     STATUS_TIMEOUT_MS = 1000,
     PARAMETER_MAX = 1024,
-    LIST_MAX = 48 * 1024,   /* A pasted list of keys. */
     CURSOR_MAX = 16 * 1024, /* The longest paging cursor. A cursor may name every broker group. */
     MESSAGES_SIZE = 900,
     /* The failed logins allowed at once. An attempt counts as failed until it succeeds, so this
@@ -70,9 +69,8 @@ void api_close(struct api *api)
 
 static bool add_parameter(struct exchange *exchange, const char *name, const char *value)
 {
-    size_t max = strcmp(name, "cursor") == 0 ? CURSOR_MAX
-                 : strcmp(name, "list") == 0 ? LIST_MAX
-                                             : PARAMETER_MAX;
+    size_t max =
+        strcmp(name, "cursor") == 0 || strcmp(name, "list") == 0 ? CURSOR_MAX : PARAMETER_MAX;
     bool added = value != NULL && strlen(value) <= max &&
                  json_object_get(exchange->parameters, name) == NULL &&
                  json_object_set_new(exchange->parameters, name, json_string(value)) == 0;

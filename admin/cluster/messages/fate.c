@@ -3,12 +3,16 @@
 #include "admin/format/output.h"
 #include "broker/filter/sql_filter.h"
 #include "common/base/buf.h"
+#include "common/base/min_max.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "common/remoting/subscription.h"
 
 #include <stdarg.h>
 #include <time.h>
+
+/* An earlier group may have finished such a message, so it gets no remedy. */
+#define BEFORE_THE_GROUP "the group began to read after it"
 
 const char *fate_name(enum fate fate)
 {
@@ -154,7 +158,7 @@ static struct verdict of_ahead(const struct stored_copy *copy)
     }
     return json_member_number(copy->queue, "pulled") > json_member_number(copy->message, "offset")
                ? say(FATE_IN_FLIGHT, "a consumer has fetched it, and has not committed it yet")
-               : say(FATE_WAITING, "the group has not reached it yet");
+               : say(FATE_WAITING, "the group has not committed it yet");
 }
 
 static struct verdict of_passed(const struct stored_copy *copy, const json_t *gap)
@@ -173,8 +177,14 @@ static struct verdict of_passed(const struct stored_copy *copy, const json_t *ga
         return say(FATE_GIVEN_UP, "a skip or reset passed it at %s (user %s)",
                    moment(json_member_number(gap, "time")).text, user_of(gap));
     }
+    if (is(gap, "kind", "overtaken")) {
+        return say(
+            FATE_UNKNOWN,
+            "a reset passed it at %s (user %s); a consumer may have finished it without committing",
+            moment(json_member_number(gap, "time")).text, user_of(gap));
+    }
     if (gap != NULL) {
-        return say(FATE_NOT_WANTED, "the group began to read after it");
+        return say(FATE_NOT_WANTED, BEFORE_THE_GROUP);
     }
     return filtered == (KEPT | DROPPED)
                ? say(FATE_UNKNOWN, "the group is past it, but its filter of that time is not known")
@@ -222,7 +232,7 @@ static struct verdict of_letter(const struct stored_copy *letter)
     }
     return is(letter->trail, "handler", "")
                ? say(FATE_GIVEN_UP, "its dead letter was settled; when and by whom is not known")
-               : say(FATE_FINISHED, "the handler %s has consumed its dead letter",
+               : say(FATE_UNKNOWN, "its dead letter was left to the handler %s",
                      json_member_word(letter->trail, "handler"));
 }
 
@@ -233,10 +243,9 @@ static struct verdict of_retry(const struct stored_copy *retry)
         return say(FATE_RETRYING, "retry %lld is due at %s", failures,
                    moment(json_member_number(retry->message, "dueTime")).text);
     }
-    // A consumer's filter is for the original. It gets whatever its retry topic has.
-    json_t *trail =
-        json_pack("{s:b,s:b,s:b}", "subscribes", true, "connected", has(retry->trail, "connected"),
-                  "untracked", has(retry->trail, "untracked"));
+    // The group may not have pulled a new retry topic yet.
+    json_t *trail = json_pack("{s:b}", "subscribes", true);
+    json_object_update_missing(trail, (json_t *)retry->trail);
     struct verdict verdict = of_queued(&(struct stored_copy){retry->message, trail, retry->queue});
     json_decref(trail);
     if (verdict.fate == FATE_FINISHED) {
@@ -261,26 +270,80 @@ static json_int_t time_of(const struct stored_copy *copy)
 }
 
 /* A replay or a resend begins a series of retries, which a dead letter ends. That order holds even
- * if the clocks of two broker groups differ. Returns NULL if there is no copy. */
-static const struct stored_copy *latest_copy(const struct fate_facts *facts)
+ * if the clocks of two broker groups differ. Returns the end of the last series before *before_ms,
+ * and moves that time to its beginning. The first series begins at 0, with the original. */
+static const struct stored_copy *end_of_series(const struct fate_facts *facts,
+                                               json_int_t *before_ms)
 {
-    const struct stored_copy *end = facts->copies + facts->copy_count;
     const struct stored_copy *latest = NULL;
-    json_int_t series_ms = 0;
-    for (const struct stored_copy *copy = facts->copies; copy != end; copy++) {
+    json_int_t from_ms = 0;
+    for (size_t i = 0; i < facts->copy_count; i++) {
+        const struct stored_copy *copy = &facts->copies[i];
         if (!is_letter(copy) && json_member_number(copy->message, "reconsumeTimes") == 0 &&
-            time_of(copy) > series_ms) {
-            series_ms = time_of(copy);
+            time_of(copy) > from_ms && time_of(copy) < *before_ms) {
+            from_ms = time_of(copy);
         }
     }
-    for (const struct stored_copy *copy = facts->copies; copy != end; copy++) {
-        if (time_of(copy) >= series_ms && (latest == NULL || (is_letter(copy) == is_letter(latest)
-                                                                  ? time_of(copy) > time_of(latest)
-                                                                  : is_letter(copy)))) {
+    for (size_t i = 0; i < facts->copy_count; i++) {
+        const struct stored_copy *copy = &facts->copies[i];
+        if (time_of(copy) >= from_ms && time_of(copy) < *before_ms &&
+            (latest == NULL ||
+             (is_letter(copy) == is_letter(latest) ? time_of(copy) > time_of(latest)
+                                                   : is_letter(copy)))) {
             latest = copy;
         }
     }
-    return latest;
+    *before_ms = from_ms;
+    return latest == NULL ? &facts->original : latest;
+}
+
+static bool reads_retries(const struct fate_facts *facts)
+{
+    return has(facts->original.trail, "pops") || has(facts->retry_trail, "subscribes");
+}
+
+/* An operator's copy goes to the retry topic, so it helps only a group that takes it from there. */
+static void choose_remedy(const struct fate_facts *facts, struct verdict *verdict)
+{
+    const struct stored_copy copy = {facts->original.message, facts->retry_trail, NULL};
+    if (verdict->fate == FATE_DEAD_LETTER) {
+        verdict->remedy = REMEDY_REPLAY;
+    } else if (verdict->fate == FATE_GIVEN_UP || (verdict->fate == FATE_NOT_WANTED &&
+                                                  strcmp(verdict->detail, BEFORE_THE_GROUP) != 0)) {
+        bool arrives = reads_retries(facts) && !has(facts->original.trail, "holdsLocks") &&
+                       (filtering(&copy, INT64_MAX) & DROPPED) == 0;
+        size_t size = strlen(verdict->detail);
+        verdict->remedy = arrives ? REMEDY_RESEND : REMEDY_NONE;
+        (void)snprintf(verdict->detail + size, sizeof verdict->detail - size, "%s",
+                       arrives ? "" : "; the group would get no resent copy");
+    }
+}
+
+static struct verdict of_copy(const struct fate_facts *facts, const struct stored_copy *copy)
+{
+    const json_t *trail = facts->original.trail;
+    if (copy->queue == NULL && json_object_get(copy->message, "dueTime") == NULL) {
+        return say(FATE_UNKNOWN, "the group's progress there was not read");
+    }
+    bool is_original = copy == &facts->original;
+    struct verdict verdict = is_original       ? of_queued(copy)
+                             : is_letter(copy) ? of_letter(copy)
+                                               : of_retry(copy);
+    json_int_t deleted_ms =
+        i64_max(facts->deleted_until_ms, json_member_number(trail, "copiesDeleted"));
+    if ((verdict.fate == FATE_FINISHED || verdict.fate == FATE_GIVEN_UP) &&
+        time_of(copy) <= deleted_ms) {
+        return say(FATE_UNKNOWN, "retries or dead letters of that time have been deleted");
+    }
+    if (!is_original && (verdict.fate == FATE_DEAD_LETTER || verdict.fate == FATE_GIVEN_UP) &&
+        time_of(copy) <= json_member_number(trail, "rewound")) {
+        return say(FATE_UNKNOWN, "it had failed, and then a reset may have delivered it again");
+    }
+    if (!is_original && verdict.fate == FATE_RETRYING && !reads_retries(facts) &&
+        json_member_number(copy->message, "reconsumeTimes") == 0) {
+        return say(FATE_UNKNOWN, "a copy waits in a retry topic that the group has not read");
+    }
+    return verdict;
 }
 
 static struct verdict of_message(const struct fate_facts *facts)
@@ -290,22 +353,15 @@ static struct verdict of_message(const struct fate_facts *facts)
         return say(FATE_DELAYED, "it is due at %s",
                    moment(json_member_number(message, "dueTime")).text);
     }
-    const struct stored_copy *latest = facts->copy_count == 0 ? NULL : latest_copy(facts);
-    const struct stored_copy *deciding = latest == NULL ? &facts->original : latest;
-    struct verdict verdict =
-        deciding->queue == NULL && !json_object_get(deciding->message, "dueTime")
-            ? say(FATE_UNKNOWN, "the group's progress there was not read")
-        : latest == NULL    ? of_queued(deciding)
-        : is_letter(latest) ? of_letter(latest)
-                            : of_retry(latest);
-    bool is_over = verdict.fate == FATE_FINISHED || verdict.fate == FATE_GIVEN_UP;
-    if (is_over && time_of(deciding) <= facts->deleted_until_ms) {
-        verdict = say(FATE_UNKNOWN, "retries or dead letters of that time have been deleted");
+    json_int_t before_ms = INT64_MAX;
+    const struct stored_copy *deciding = end_of_series(facts, &before_ms);
+    struct verdict verdict = of_copy(facts, deciding);
+    // A later copy does not undo a success.
+    while (before_ms > 0 && verdict.fate != FATE_FINISHED) {
+        const struct verdict earlier = of_copy(facts, end_of_series(facts, &before_ms));
+        verdict = earlier.fate == FATE_FINISHED ? earlier : verdict;
     }
-    verdict.remedy = verdict.fate == FATE_DEAD_LETTER ? REMEDY_REPLAY
-                     : verdict.fate == FATE_GIVEN_UP || verdict.fate == FATE_NOT_WANTED
-                         ? REMEDY_RESEND
-                         : REMEDY_NONE;
+    choose_remedy(facts, &verdict);
     message = verdict.remedy == REMEDY_REPLAY ? deciding->message : message;
     (void)snprintf(verdict.subject, sizeof verdict.subject, "%s:%lld:%lld",
                    json_member_word(message, "broker"),
@@ -340,8 +396,8 @@ static struct verdict of_nothing(const struct fate_facts *facts)
                ? say(FATE_UNKNOWN,
                      "it was not found, but messages from before %s have been deleted",
                      moment(facts->deleted_until_ms + 1000).text)
-               : say(FATE_NEVER_STORED,
-                     "no message has it; its send failed, or its sender rolled it back");
+               : say(FATE_NEVER_STORED, "no message has it; it was not sent, or was withdrawn or "
+                                        "deleted with its topic");
 }
 
 struct verdict fate_judge(const struct fate_facts *facts)
@@ -349,6 +405,11 @@ struct verdict fate_judge(const struct fate_facts *facts)
     struct verdict verdict = facts->original.message != NULL ? of_message(facts)
                              : facts->transaction != NULL    ? of_transaction(facts->transaction)
                                                              : of_nothing(facts);
+    if (verdict.fate == FATE_ROLLED_BACK && facts->deleted_until_ms > 0 &&
+        json_member_number(facts->transaction, "storedTime") <= facts->deleted_until_ms) {
+        verdict =
+            say(FATE_UNKNOWN, "one attempt was rolled back, but a later one may have been deleted");
+    }
     // What is under way needs nobody, whatever else there may be.
     return facts->trouble == NULL || verdict_is_under_way(&verdict)
                ? verdict

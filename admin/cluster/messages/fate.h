@@ -52,6 +52,7 @@ struct stored_copy {
 struct fate_facts {
     const json_t *transaction; /* A row of transactions.h whose message is not visible. */
     struct stored_copy original;
+    const json_t *retry_trail; /* In the original's broker group; NULL without a retry topic. */
     const struct stored_copy *copies; /* Its retries and dead letters, in any order. */
     size_t copy_count;
     const char *trouble; /* NULL, or why the facts may be incomplete. */

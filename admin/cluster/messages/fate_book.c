@@ -10,6 +10,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/properties.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -365,12 +366,21 @@ static struct stored_copy locate(struct reading *reading, enum shelf shelf, cons
     return copy;
 }
 
+/* A reused or forwarded message has the same id, but other keys or another topic. */
+static bool is_copy(const json_t *row, const json_t *message)
+{
+    const char *origin = json_member_word(json_object_get(row, "properties"), PROPERTY_RETRY_TOPIC);
+    return strcmp(json_member_word(row, "keys"), json_member_word(message, "keys")) == 0 &&
+           (origin[0] == '\0' || strcmp(origin, json_member_word(message, "topic")) == 0);
+}
+
 /* Appends a struct stored_copy for each of the message's retries or dead letters, which `rows`
  * keeps. An orderly consumer may send those to any broker group. */
-static void find_copies(struct reading *reading, enum shelf shelf, const char *id, json_t *rows,
-                        json_t *fresh, struct buf *copies)
+static void find_copies(struct reading *reading, enum shelf shelf, const json_t *message,
+                        json_t *rows, json_t *fresh, struct buf *copies)
 {
     struct fate_book *book = reading->book;
+    const char *id = json_member_word(message, "id");
     size_t at = json_array_size(rows);
     if (shelf == RETRIES) {
         json_array_extend(rows, json_object_get(book->retries, id));
@@ -387,8 +397,10 @@ static void find_copies(struct reading *reading, enum shelf shelf, const char *i
         }
     }
     for (; at < json_array_size(rows); at++) {
-        const struct stored_copy copy = locate(reading, shelf, json_array_get(rows, at), fresh);
-        buf_put(copies, &copy, sizeof copy);
+        if (is_copy(json_array_get(rows, at), message)) {
+            const struct stored_copy copy = locate(reading, shelf, json_array_get(rows, at), fresh);
+            buf_put(copies, &copy, sizeof copy);
+        }
     }
 }
 
@@ -404,12 +416,14 @@ struct verdict fate_of_message(struct fate_book *book, const json_t *message)
                                .deleted_until_ms = i64_max(book->deleted_until_ms[RETRIES],
                                                            book->deleted_until_ms[LETTERS])};
     if (json_object_get(message, "deleted") == NULL) {
-        find_copies(&reading, RETRIES, id, rows, fresh, &copies);
-        find_copies(&reading, LETTERS, id, rows, fresh, &copies);
+        find_copies(&reading, RETRIES, message, rows, fresh, &copies);
+        find_copies(&reading, LETTERS, message, rows, fresh, &copies);
     }
     if (id[0] == '\0' && json_object_size(book->retries) > 0) {
         trouble = (struct trouble){"it has no id by which to find its retries"};
     }
+    const struct page *page = page_of(book, message);
+    facts.retry_trail = page == NULL ? NULL : page->trails[RETRIES];
     facts.copies = (const void *)copies.data;
     facts.copy_count = copies.size / sizeof *facts.copies;
     facts.trouble = text_of(&trouble);
@@ -479,6 +493,18 @@ static const json_t *find(struct reading *reading, const char *name, json_t *row
     return hidden;
 }
 
+/* Their retries and dead letters cannot be told apart. */
+static bool has_twins(const json_t *rows)
+{
+    json_t *ids = json_object();
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_object_set_new(ids, json_member_word(json_array_get(rows, i), "id"), json_true());
+    }
+    bool found = json_object_size(ids) < json_array_size(rows);
+    json_decref(ids);
+    return found;
+}
+
 struct verdict fate_of_name(struct fate_book *book, const char *name, size_t *visible)
 {
     struct trouble trouble = book->trouble;
@@ -496,12 +522,17 @@ struct verdict fate_of_name(struct fate_book *book, const char *name, size_t *vi
         const struct verdict verdict =
             i < *visible
                 ? fate_of_message(book, row)
-                : fate_judge(&(struct fate_facts){.transaction = is_half ? row : NULL,
+                : fate_judge(&(struct fate_facts){.deleted_until_ms = facts.deleted_until_ms,
+                                                  .transaction = is_half ? row : NULL,
                                                   .original.message = is_half ? NULL : row});
         if (verdict.fate < best.fate || (verdict.fate == best.fate && best.remedy == REMEDY_NONE &&
                                          verdict.fate == FATE_ROLLED_BACK)) {
             best = verdict;
         }
+    }
+    if (best.remedy != REMEDY_NONE && best.fate != FATE_NOT_WANTED && has_twins(rows)) {
+        trouble =
+            (struct trouble){"it is stored twice with one id, and one of the two may be finished"};
     }
     json_decref(rows);
     // An attempt that was not read may be under way, and then no remedy is needed.

@@ -208,7 +208,8 @@ static void set_fate(json_t *events, struct verdict verdict)
                         json_string(fate_name(verdict.fate)));
 }
 
-static struct verdict judge(struct trace *trace, const char *group, const json_t *message)
+static struct verdict judge(struct trace *trace, const char *group, const json_t *message,
+                            bool *is_told)
 {
     const struct fate_scope scope = {
         trace->topic,
@@ -219,6 +220,7 @@ static struct verdict judge(struct trace *trace, const char *group, const json_t
         .listed_max = WAITING_MAX};
     struct fate_book *book = fate_book_open(trace->cli, &scope);
     struct verdict verdict = fate_of_message(book, message);
+    *is_told = fate_book_trouble(book) == NULL;
     fate_book_close(book);
     return verdict;
 }
@@ -233,9 +235,10 @@ static void add_state(struct trace *trace, const json_t *group, const json_t *me
         add_event(events, json_member_number(group, "popTime"), "popped", name, "delivery %lld",
                   (long long)json_member_number(group, "deliveries"));
     }
-    struct verdict verdict = judge(trace, name, message);
-    bool is_passed = strcmp(state.name, "passed") == 0 && json_object_get(group, "lite") == NULL &&
-                     json_object_get(group, "basic") == NULL;
+    bool is_told; // Earlier releases keep no trail.
+    struct verdict verdict = judge(trace, name, message, &is_told);
+    bool is_passed =
+        strcmp(state.name, "passed") == 0 && json_object_get(group, "lite") == NULL && is_told;
     if (is_passed ||
         (verdict.fate != FATE_UNKNOWN && (failed || !verdict_is_under_way(&verdict)))) {
         add_event(events, 0, state.name, name, "%s; %s", fate_name(verdict.fate), verdict.detail);

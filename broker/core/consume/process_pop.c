@@ -255,7 +255,7 @@ static enum status serve(struct broker *broker, struct request *request, enum po
         serving_note(broker, header->group, header->topic);
     }
     const struct queue *any = machine_queue_find(broker->machine, header->topic, 0);
-    if (purpose == POP_TO_TAKE && any != NULL) {
+    if (purpose == POP_TO_TAKE && any != NULL && !topic_is_retry(header->topic)) {
         serving_note_fetch(broker, header->group, any, pop.filter, -1);
     }
     pop_watch_admit(broker, request->command, header->poll_ms, &pop);

@@ -134,6 +134,22 @@ static void on_all_reset(struct broker *broker, struct several *several, enum st
     free(call);
 }
 
+/* A listener may have finished those messages. */
+static bool has_uncommitted(const struct broker *broker, const struct reset_call *call)
+{
+    struct slice group = name_slice(&call->group);
+    struct slice topic = name_slice(&call->topic);
+    bool found = false;
+    for (size_t i = 0; !found && i < call->count; i++) {
+        const struct queue *queue =
+            machine_queue_find(broker->machine, topic, call->offsets[i].queue.queue_id);
+        int64_t offset = 0;
+        (void)machine_offset_find(broker->machine, group, topic, queue->id, &offset);
+        found = traffic_progress_find(&broker->traffic, group, queue).pulled > offset;
+    }
+    return found;
+}
+
 static void propose(struct broker *broker, const struct request *request, struct reset_call *call,
                     struct slice group)
 {
@@ -157,7 +173,7 @@ static void propose(struct broker *broker, const struct request *request, struct
                 .reset = true,
             };
         }
-        serving_sign(broker, request, entry);
+        serving_sign(broker, request, has_uncommitted(broker, call), entry);
         entry_put_offsets(entry, offsets);
         const struct waiter waiter = several_waiter(&call->several);
         proposer_add(&broker->proposer, &waiter);

@@ -197,7 +197,7 @@ enum status process_skip_message(struct broker *broker, struct request *request)
     }
     struct skip *kept = mem_alloc(sizeof *kept);
     *kept = skip;
-    serving_sign(broker, request, entry);
+    serving_sign(broker, request, false, entry);
     put_operation(entry, &skip);
     proposer_add(&broker->proposer,
                  &(struct waiter){.done = on_skipped, .context = kept, .to = request->to});

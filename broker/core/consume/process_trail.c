@@ -24,8 +24,10 @@ struct inquiry {
 
 static void put_gaps(struct inquiry *inquiry, int32_t queue_id)
 {
-    static const char *const kinds[] = {
-        [GAP_UNKNOWN] = "unknown", [GAP_BEFORE] = "before", [GAP_GIVEN_UP] = "givenUp"};
+    static const char *const kinds[] = {[GAP_UNKNOWN] = "unknown",
+                                        [GAP_BEFORE] = "before",
+                                        [GAP_GIVEN_UP] = "givenUp",
+                                        [GAP_OVERTAKEN] = "overtaken"};
     struct json_writer *json = &inquiry->json;
     const struct trail *trail = inquiry->row == NULL ? &(struct trail){0} : &inquiry->row->trail;
     json_key(json, "gaps");
@@ -79,6 +81,9 @@ static void put_queue(struct inquiry *inquiry, const struct queue *queue)
 
 static void put_filters(struct json_writer *json, const struct trail *trail)
 {
+    json_member_int(json, "rewound", (int64_t)trail->rewound_ms);
+    json_member_int(json, "copiesDeleted", (int64_t)trail->copies_deleted_ms);
+    json_member_bool(json, "pops", trail->pops);
     json_member_int(json, "filtersForgottenUntil", (int64_t)trail->forgotten_ms);
     json_key(json, "filters");
     json_begin(json, '[');
@@ -103,6 +108,9 @@ static void put_group(struct inquiry *inquiry, const struct topic *topic)
                      inquiry->row != NULL ||
                          (members != NULL && client_group_subscription(members, topic->node.key)));
     json_member_bool(json, "connected", members != NULL);
+    json_member_bool(
+        json, "holdsLocks",
+        machine_group_holds_lock(broker->machine, inquiry->group, broker_now_ms(broker)));
     json_member_bool(json, "untracked",
                      group_is_untracked(broker->machine, inquiry->group) ||
                          (members != NULL && members->message_model == MODEL_BROADCASTING));

@@ -93,11 +93,12 @@ void serving_note_fetch(struct broker *broker, struct slice group, const struct 
     }
 }
 
-void serving_sign(struct broker *broker, const struct request *request, struct buf *entry)
+void serving_sign(struct broker *broker, const struct request *request, bool overtakes,
+                  struct buf *entry)
 {
     if (machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS)) {
-        entry_put_sign(entry,
-                       &(struct operation_sign){name_slice(&request->channel->principal.user)});
+        entry_put_sign(entry, &(struct operation_sign){
+                                  name_slice(&request->channel->principal.user), overtakes});
         proposer_add(&broker->proposer, &(struct waiter){0});
     }
 }

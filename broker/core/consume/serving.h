@@ -18,7 +18,8 @@ void serving_note_fetch(struct broker *broker, struct slice group, const struct 
                         const struct message_filter *filter, int64_t start);
 
 /* Says that the request's user is the author of the operation that the caller adds next to `entry`,
- * which is from proposer_begin(). */
-void serving_sign(struct broker *broker, const struct request *request, struct buf *entry);
+ * which is from proposer_begin(). `overtakes` is as in struct operation_sign. */
+void serving_sign(struct broker *broker, const struct request *request, bool overtakes,
+                  struct buf *entry);
 
 #endif

@@ -163,6 +163,7 @@ void apply_pop(struct machine *machine, const struct operation *operation,
     if (result->status != STATUS_OK) {
         return;
     }
+    trail_note_pop(machine, pop->group, pop->topic);
     uint64_t due_ms = machine->meta.clock_ms + pop->invisible_ms;
     result->pop_ms = machine->meta.clock_ms;
     if (pop->count == 0) {

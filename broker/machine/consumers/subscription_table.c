@@ -1,9 +1,10 @@
 /* The table of subscriptions. A row's key is KEY_SUBSCRIPTION, the group, a NUL and the topic. Its
  * value is a list of u64:
  *
- *   served time, flags (1 lapsed, 2 muted, 4 begun),
+ *   served time, flags (1 lapsed, 2 muted, 4 begun, 8 pops),
  *   of the missed messages: count, rule, first and last store time, first and last deletion,
  *   the time of forgotten filters, and the numbers of queues, gaps and filters,
+ *   the times of the last rewind, and of the last deletion of retries or dead letters,
  *   for each queue: start, end, reached
  *   for each gap: queue, kind, from, to, time, user
  *   for each filter: whether it is SQL92, until, expression
@@ -20,8 +21,8 @@
 
 #include <stdlib.h>
 
-enum { HEAD_SIZE = 96, RANGE_SIZE = 24, GAP_SIZE_ABOUT = 56 };
-enum { FLAG_LAPSED = 1, FLAG_MUTED = 2, FLAG_BEGUN = 4 };
+enum { HEAD_SIZE = 112, RANGE_SIZE = 24, GAP_SIZE_ABOUT = 56 };
+enum { FLAG_LAPSED = 1, FLAG_MUTED = 2, FLAG_BEGUN = 4, FLAG_POPS = 8 };
 
 static struct key key_of(struct slice group, struct slice topic)
 {
@@ -142,7 +143,16 @@ void subscription_delete(struct machine *machine, struct subscription_row *row)
 
 void subscriptions_delete_topic(struct machine *machine, struct topic *topic)
 {
-    const struct list *rows;
+    struct slice name = topic->node.key;
+    const struct list *rows =
+        topic_is_retry(name) || topic_is_dead_letter(name)
+            ? name_lists_find(&machine->subscriptions.by_group, topic_group(name))
+            : NULL;
+    for (const struct list *at = rows; rows != NULL && (at = at->next) != rows;) {
+        struct subscription_row *row = CONTAINER_OF(at, struct subscription_row, same_group);
+        row->trail.copies_deleted_ms = machine->meta.clock_ms;
+        subscription_touch(machine, row);
+    }
     while ((rows = name_lists_find(&machine->subscriptions.by_topic, topic->node.key)) != NULL) {
         subscription_delete(machine, CONTAINER_OF(rows->next, struct subscription_row, same_topic));
     }
@@ -187,20 +197,22 @@ static struct slice encode(const struct subscription_row *row, struct buf *out)
 {
     const struct missed *missed = &row->missed;
     const struct trail *trail = &row->trail;
-    const uint64_t head[HEAD_SIZE / 8] = {row->served_ms,
-                                          (row->lapsed ? FLAG_LAPSED : 0U) |
-                                              (row->muted ? FLAG_MUTED : 0U) |
-                                              (row->begun ? FLAG_BEGUN : 0U),
-                                          missed->count,
-                                          missed->eviction.rule,
-                                          missed->eviction.first_ms,
-                                          missed->eviction.last_ms,
-                                          missed->began_ms,
-                                          missed->ended_ms,
-                                          trail->forgotten_ms,
-                                          row->queue_count,
-                                          trail->gap_count,
-                                          trail->filter_count};
+    const uint64_t head[HEAD_SIZE / 8] = {
+        row->served_ms,
+        (row->lapsed ? FLAG_LAPSED : 0U) | (row->muted ? FLAG_MUTED : 0U) |
+            (row->begun ? FLAG_BEGUN : 0U) | (trail->pops ? FLAG_POPS : 0U),
+        missed->count,
+        missed->eviction.rule,
+        missed->eviction.first_ms,
+        missed->eviction.last_ms,
+        missed->began_ms,
+        missed->ended_ms,
+        trail->forgotten_ms,
+        row->queue_count,
+        trail->gap_count,
+        trail->filter_count,
+        trail->rewound_ms,
+        trail->copies_deleted_ms};
     buf_clear(out);
     put_numbers(out, head, sizeof head);
     for (uint32_t i = 0; i < row->queue_count; i++) {
@@ -254,7 +266,7 @@ static bool take_trail(struct machine *machine, struct subscription_row *row, st
     for (uint32_t i = 0; i < gap_count; i++) {
         uint64_t gap[5];
         if (!take_numbers(&rest, gap, sizeof gap) || !take_text(&rest, &text) ||
-            gap[0] >= row->queue_count || gap[1] > GAP_GIVEN_UP) {
+            gap[0] >= row->queue_count || gap[1] > GAP_OVERTAKEN) {
             return false;
         }
         trail_insert_gap(machine, &row->trail, i,
@@ -295,6 +307,9 @@ enum status subscription_load(struct machine *machine, struct slice key, struct 
     row->begun = (head[1] & FLAG_BEGUN) != 0;
     row->missed =
         (struct missed){head[2], {(enum loss_rule)head[3], head[4], head[5]}, head[6], head[7]};
+    row->trail.pops = (head[1] & FLAG_POPS) != 0;
+    row->trail.rewound_ms = head[12];
+    row->trail.copies_deleted_ms = head[13];
     row->trail.forgotten_ms = head[8];
     for (size_t i = 0; i < row->queue_count; i++, value = slice_from(value, RANGE_SIZE)) {
         row->queues[i] =

@@ -15,9 +15,10 @@ struct subscription_table {
     size_t range_count;
     size_t gap_count;
     size_t filter_size; /* Bytes of expressions. */
-    /* Whether SIGN precedes the operation that is being applied, and its user. */
+    /* Whether SIGN precedes the operation that is being applied, and its fields. */
     bool is_signed;
     struct name signer;
+    bool overtakes;
 };
 
 /* --- subscription_table.c ----------------------------------------------------------------- */
@@ -77,6 +78,7 @@ void trail_note_start(struct machine *machine, struct slice group, const struct 
 /* Call after a group's offset in the queue has been written. */
 void trail_follow(struct machine *machine, struct slice group, const struct queue *queue,
                   struct offset_change change);
+void trail_note_pop(struct machine *machine, struct slice group, struct slice topic);
 /* Deliveries in [from, to) end without their consumer's acknowledgment. */
 void trail_note_dropped(struct machine *machine, struct slice group, const struct queue *queue,
                         enum gap_kind kind, int64_t from, int64_t to);

@@ -110,7 +110,7 @@ static void add(struct machine *machine, struct subscription_row *row, const str
                 enum gap_kind kind, int64_t from, int64_t to)
 {
     const struct subscription_table *table = &machine->subscriptions;
-    bool is_signed = kind == GAP_GIVEN_UP && table->is_signed;
+    bool is_signed = kind >= GAP_GIVEN_UP && table->is_signed;
     erase(machine, &row->trail, queue->id, 0, queue->offset_first);
     put(machine, &row->trail,
         (struct gap){queue->id, kind, i64_max(from, queue->offset_first), to,
@@ -152,21 +152,37 @@ void trail_note_start(struct machine *machine, struct slice group, const struct 
 void trail_follow(struct machine *machine, struct slice group, const struct queue *queue,
                   struct offset_change change)
 {
-    int64_t first = change.former >= 0 ? change.former : change.by_reset ? 0 : change.offset;
-    struct subscription_row *row = begin(machine, group, queue, GAP_UNKNOWN, first);
+    bool starts = change.former < 0 && change.by_reset;
+    struct subscription_row *row = begin(machine, group, queue, starts ? GAP_BEFORE : GAP_UNKNOWN,
+                                         change.former < 0 ? change.offset : change.former);
     if (row == NULL) {
         return;
     }
     int64_t *reached = &row->queues[queue->id].reached;
     if (change.by_reset) {
+        if (change.offset < change.former) {
+            row->trail.rewound_ms = machine->meta.clock_ms;
+        }
         // What the group has consumed before a rewind stays consumed.
-        add(machine, row, queue, GAP_GIVEN_UP, *reached, change.offset);
+        const struct subscription_table *table = &machine->subscriptions;
+        add(machine, row, queue,
+            table->is_signed && table->overtakes ? GAP_OVERTAKEN : GAP_GIVEN_UP, *reached,
+            change.offset);
     } else if (change.former >= 0 && change.former < i64_min(*reached, change.offset)) {
         erase(machine, &row->trail, queue->id, change.former, change.offset);
         bound(machine, row);
     }
     *reached = i64_min(i64_max(*reached, change.offset), queue->offset_next);
     subscription_touch(machine, row);
+}
+
+void trail_note_pop(struct machine *machine, struct slice group, struct slice topic)
+{
+    struct subscription_row *row = trail_row_find(machine, group, topic);
+    if (row != NULL && !row->trail.pops) {
+        row->trail.pops = true;
+        subscription_touch(machine, row);
+    }
 }
 
 void trail_note_dropped(struct machine *machine, struct slice group, const struct queue *queue,
@@ -278,6 +294,7 @@ void apply_sign(struct machine *machine, const struct operation *operation,
     (void)result;
     machine->subscriptions.is_signed =
         name_set(&machine->subscriptions.signer, operation->sign.user);
+    machine->subscriptions.overtakes = operation->sign.overtakes;
 }
 
 uint64_t letters_discarded(const struct machine *machine, const struct queue *queue, int64_t offset)

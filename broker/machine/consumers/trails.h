@@ -21,7 +21,12 @@ enum {
 };
 
 /* The numbers are stored. */
-enum gap_kind { GAP_UNKNOWN = 0, GAP_BEFORE = 1, GAP_GIVEN_UP = 2 };
+enum gap_kind {
+    GAP_UNKNOWN = 0,
+    GAP_BEFORE = 1,
+    GAP_GIVEN_UP = 2,
+    GAP_OVERTAKEN = 3 /* Given up, but a consumer may have had them. */
+};
 
 /* The messages [from, to) of a queue. */
 struct gap {
@@ -43,9 +48,12 @@ struct used_filter {
 struct trail {
     uint32_t gap_count;
     uint32_t filter_count;
-    struct gap *gaps;            /* By queue and offset. They do not overlap. */
+    bool pops;        /* The group has popped, and so gets retries without subscribing to them. */
+    struct gap *gaps; /* By queue and offset. They do not overlap. */
     struct used_filter *filters; /* The latest first. */
     uint64_t forgotten_ms;       /* Until then, a filter that is no longer listed was in use. */
+    uint64_t rewound_ms;         /* When an operator last moved the group back. */
+    uint64_t copies_deleted_ms;  /* When its retry topic or dead-letter topic was last deleted. */
 };
 
 /* The row's trail may precede its subscription. Returns NULL if there is neither. */

@@ -225,6 +225,7 @@ struct operation_fetch {
 /* SIGN says that the entry's next operation is an operator's. */
 struct operation_sign {
     struct slice user; /* Empty without authentication. */
+    bool overtakes;    /* It is a reset, and a consumer has pulled more than it has committed. */
 };
 
 /* WRITE_OFF discards the dead letters [from, to). STATUS_LIMIT: too many lie beyond open ones. */
@@ -890,7 +891,7 @@ struct operation_receipts {
         INT(fetch.queue_id), INT(fetch.start), INT(fetch.sql), TEXT(fetch.expression, 2048))       \
     OWN(SIGN, 101, sign, "The next operation is this operator's.",                                 \
         (SUBSCRIPTIONS, 1, 1, CLIENT, HELD, NONE, 0), apply_sign, foresee_nothing, any_body,       \
-        MAP, TEXT(sign.user, NAME_MAX_SIZE))                                                       \
+        MAP, TEXT(sign.user, NAME_MAX_SIZE), INT(sign.overtakes))                                  \
     OWN(WRITE_OFF, 102, write_off, "An operator discards dead letters.",                           \
         (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_write_off, foresee_nothing, any_body,  \
         MAP, TEXT(write_off.topic, TOPIC_NAME_DERIVED_MAX), TEXT(write_off.user, NAME_MAX_SIZE),   \

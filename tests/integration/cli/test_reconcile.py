@@ -145,6 +145,23 @@ def test_popped_messages(shop):
     assert list(shop.fates(*keys).values()) == ["given up", "finished", "given up", "given up"]
 
 
+def test_no_message_takes_the_fate_of_another(shop):
+    cluster = shop.cluster
+    at = [shop.send(key, UNIQ_KEY=unique) for key, unique in (
+        ("first", "REUSED"), ("second", "REUSED"), ("twin", "TWIN"), ("twin", "TWIN"))]
+    shop.fail(at[0], -1)
+    shop.fail(at[2], -1)
+    shop.consume("Pay", 0, 4)
+    assert list(shop.fates("first", "second", "twin").values()) == [
+        "dead letter", "finished", "unknown"]
+    cluster.cli("offset", "reset", "-g", "ledger", "-T", "Pay", "--earliest")
+    assert shop.fates("first") == {"first": "unknown"}
+    shop.consume("Pay", 0, 0)
+    shop.consume("Pay", 0, 4)
+    cluster.cli("topic", "delete", "%DLQ%ledger", "-y")
+    assert shop.fates("first") == {"first": "unknown"}
+
+
 def test_what_cannot_be_known_is_never_finished_or_missing(shop):
     cluster = shop.cluster
     shop.send("done")

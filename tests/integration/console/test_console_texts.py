@@ -29,7 +29,7 @@ REASONS = {
     "admin/cluster/messages/consumer_states.c":
         "of_delivery of_lite of_passed of_unread consumer_state_of",
     "admin/cluster/messages/fate.c": "of_filtered of_ahead of_passed of_queued of_letter of_retry "
-                                     "of_message of_transaction of_nothing",
+                                     "choose_remedy of_copy of_message of_transaction of_nothing",
     "admin/commands/admin_txn.c": "add_message",
 }
 TOKEN = re.compile(r"""//.*|/\*[\s\S]*?\*/|(?<=[(,=] |.\()/(?:\[.*?\]|\\.|[^/\n])+/"""

@@ -111,7 +111,9 @@ class Table:
             # A consumer that pops has no word for a failure: it only keeps the message invisible.
             "failing": (failed, "in flight" if cell.way in POPS else "retrying"),
             "failed-away": (failed, "retrying"),
-            "held": (number == 2 and int(self.ways("held", cell)), "in flight"),
+            # A new leader does not learn of a pull that is not repeated.
+            "held": (number == 2 and int(self.ways("held", cell)),
+                     "in flight or waiting" if cell.way == "pull" else "in flight"),
             "skipped": (number == 2 and int(self.ways("held", cell)), "in flight"),
             "overtaken": (number == 2 and int(self.ways("held", cell)), "in flight"),
             "away": (number > 0, "waiting"),
@@ -180,7 +182,8 @@ class Table:
     def remedy(self, cell, number):
         row = self.rows[str(cell)][f"{cell.topic}-{number}"]
         if not row.get("remedy"):
-            if cell.way in RETRY:  # The others take no copies, so no command may be able to help.
+            # The others take no copies, and a pull consumer applies its filter to them too.
+            if cell.way in RETRY and cell != ("pull", "tag-resent"):
                 self.wrong[str(cell)].append(f"no remedy in {row}")
         elif self.act(cell, *shlex.split(row["remedy"])[1:]):
             self.remedied[cell].add(number)

@@ -25,6 +25,7 @@ static const struct fate_case {
     enum remedy remedy;
     struct copy_text copies[4]; /* The original is first. */
     const char *transaction;
+    const char *retries; /* The trail of the retry topic. */
     struct fate_facts rest;
 } cases[] = {
     {"nothing", FATE_NEVER_STORED, .rest.since_ms = 0},
@@ -54,9 +55,20 @@ static const struct fate_case {
     {"before the upgrade", FATE_UNKNOWN, .copies = {{"", "'offset':9,'reached':-1"}}},
     {"beyond the bound", FATE_UNKNOWN, .copies = {{"", GAP("unknown")}}},
     {"skipped", FATE_GIVEN_UP, REMEDY_RESEND, .copies = {{"", GAP("givenUp")}}},
+    {"skipped in order", FATE_GIVEN_UP, .copies = {{"", GAP("givenUp"), "'holdsLocks':true"}}},
+    {"skipped, and no retries are read", FATE_GIVEN_UP, .copies = {{"", GAP("givenUp")}},
+     .retries = "'subscribes':false"},
+    {"resent in vain", FATE_UNKNOWN,
+     .copies = {{"", GAP("givenUp")}, {RETRY(0, 400), "'offset':-1"}},
+     .retries = "'subscribes':false"},
+    {"resent and filtered", FATE_NOT_WANTED,
+     .copies = {{"", PASSED, FILTERS(TAGS("B", 0))},
+                {RETRY(0, 400), PASSED, FILTERS(TAGS("B", 0))}},
+     .retries = FILTERS(TAGS("B", 0))},
+    {"reset after a pull", FATE_UNKNOWN, .copies = {{"", GAP("overtaken")}}},
     {"a skip's neighbour", FATE_FINISHED, .copies = {{"'offset':6", GAP("givenUp")}}},
     {"skipped and rewound", FATE_WAITING, .copies = {{"", GAP("givenUp") ",'offset':2"}}},
-    {"before the group", FATE_NOT_WANTED, REMEDY_RESEND, .copies = {{"", GAP("before")}}},
+    {"before the group", FATE_NOT_WANTED, .copies = {{"", GAP("before")}}},
     {"filtered", FATE_NOT_WANTED, REMEDY_RESEND, .copies = {{"", PASSED, FILTERS(TAGS("B", 0))}}},
     {"filtered ahead", FATE_NOT_WANTED, REMEDY_RESEND,
      .copies = {{"", "'offset':0", FILTERS(TAGS("B", 0))}}},
@@ -88,7 +100,16 @@ static const struct fate_case {
      .copies = {{"", PASSED}, {LETTER(300), GAP("givenUp"), "'handler':'H'"}}},
     {"purged long ago", FATE_GIVEN_UP, REMEDY_RESEND,
      .copies = {{"", PASSED}, {LETTER(300), PASSED}}},
-    {"handled", FATE_FINISHED, .copies = {{"", PASSED}, {LETTER(300), PASSED, "'handler':'H'"}}},
+    {"handled", FATE_UNKNOWN, .copies = {{"", PASSED}, {LETTER(300), PASSED, "'handler':'H'"}}},
+    {"its letters' topic is deleted", FATE_UNKNOWN,
+     .copies = {{"", PASSED, "'copiesDeleted':150"}}},
+    {"rewound after its letter", FATE_UNKNOWN,
+     .copies = {{"", PASSED, "'rewound':400"}, {LETTER(300), "'offset':0"}}},
+    {"finished, and a later copy is skipped", FATE_FINISHED,
+     .copies = {{"", GAP("givenUp")}, {RETRY(0, 400), PASSED}, {RETRY(0, 500), GAP("givenUp")}}},
+    {"denied before a purge", FATE_UNKNOWN,
+     .transaction = "'state':'rolledback','resendable':true,'storedTime':9",
+     .rest.deleted_until_ms = 50},
     {"skipped and resent", FATE_FINISHED,
      .copies = {{"", GAP("givenUp")}, {RETRY(0, 400), PASSED}}},
 };
@@ -126,6 +147,8 @@ static void each_case_has_its_fate_and_remedy(void **state)
                 object(kept, "'id':0", text->queue)};
         }
         facts.original = copies[0];
+        facts.retry_trail =
+            object(kept, "'subscribes':true", at->retries == NULL ? "" : at->retries);
         facts.copies = copies + 1;
         facts.transaction = object(kept, "'id':'broker-a:7'", at->transaction);
         const struct verdict verdict = fate_judge(&facts);

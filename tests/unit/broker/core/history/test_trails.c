@@ -70,14 +70,15 @@ static const struct trail *trail(void)
     return &trail_row_find(scene.leader->machine, slice_text("G"), slice_text("T"))->trail;
 }
 
-/* A letter for each message of T: ? unknown, b before the subscription, g given up, . no gap. */
+/* A letter for each message of T: ? unknown, b before the subscription, g given up, o given up
+ * after a pull, . no gap. */
 static void expect_gaps(const char *expected)
 {
     char marks[2048] = "";
     memset(marks, '.', strlen(expected));
     for (uint32_t i = 0; i < trail()->gap_count; i++) {
         const struct gap *gap = &trail()->gaps[i];
-        memset(marks + gap->from, "?bg"[gap->kind], (size_t)(gap->to - gap->from));
+        memset(marks + gap->from, "?bgo"[gap->kind], (size_t)(gap->to - gap->from));
     }
     assert_string_equal(marks, expected);
 }
@@ -121,19 +122,29 @@ TEST(skips_from_before_the_upgrade_are_not_known)
 
 TEST(a_reset_gives_up_only_what_was_never_consumed_and_a_replay_takes_it_back)
 {
-    fill("T", 9);
+    fill("T", 3);
     pull("0", "*");
     commit("3");
+    fill("T", 6);
     reset("1");
     reset("8");
-    expect_gaps("...ggggg.");
+    expect_gaps("...ooooo.");
     reset("4");
     commit("4");
     commit("6");
-    expect_gaps("...g..gg.");
+    expect_gaps("...o..oo.");
     scene.leader->settings.log_size_max = UINT64_MAX;
     scene_grow(1);
-    expect_gaps("...g..gg.");
+    expect_gaps("...o..oo.");
+}
+
+TEST(a_reset_records_that_a_consumer_had_pulled_ahead)
+{
+    fill("T", 4);
+    pull("0", "*");
+    commit("1");
+    reset("4");
+    expect_gaps(".ooo");
 }
 
 TEST(a_skip_and_a_reset_give_up_popped_messages)
@@ -227,6 +238,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(skips_from_before_the_upgrade_are_not_known,
                                         scene_open_unraised, scene_close),
         CASE(a_reset_gives_up_only_what_was_never_consumed_and_a_replay_takes_it_back),
+        CASE(a_reset_records_that_a_consumer_had_pulled_ahead),
         CASE(a_skip_and_a_reset_give_up_popped_messages),
         CASE(the_oldest_skips_become_unknown_and_never_finished),
         CASE(a_trail_has_the_last_filters_and_says_when_it_forgot_one),
