@@ -356,9 +356,12 @@ static struct verdict of_message(const struct fate_facts *facts)
     json_int_t before_ms = INT64_MAX;
     const struct stored_copy *deciding = end_of_series(facts, &before_ms);
     struct verdict verdict = of_copy(facts, deciding);
-    // A later copy does not undo a success.
-    while (before_ms > 0 && verdict.fate != FATE_FINISHED) {
-        const struct verdict earlier = of_copy(facts, end_of_series(facts, &before_ms));
+    // An operator's copy does not undo a success. But a later failure may be the original's.
+    for (const struct stored_copy *last = deciding; before_ms > 0 && time_of(last) == before_ms &&
+                                                    !is_letter(last) &&
+                                                    verdict.fate != FATE_FINISHED;) {
+        last = end_of_series(facts, &before_ms);
+        const struct verdict earlier = of_copy(facts, last);
         verdict = earlier.fate == FATE_FINISHED ? earlier : verdict;
     }
     choose_remedy(facts, &verdict);
