@@ -168,9 +168,7 @@ static enum cli_exit run_other(struct cli *cli, const char *const *words, json_t
 static bool is_idle(const json_t *group, int64_t cutoff_ms)
 {
     json_int_t served_ms = json_member_number(group, "lastServedTime");
-    return json_object_get(group, "lastServedTime") != NULL &&
-           json_member_number(group, "memberCount") == 0 && served_ms < cutoff_ms &&
-           (served_ms > 0 || json_array_size(json_object_get(group, "topics")) > 0);
+    return json_member_number(group, "memberCount") == 0 && served_ms > 0 && served_ms < cutoff_ms;
 }
 
 /* Appends a row for each idle group. */
@@ -350,8 +348,8 @@ const struct cli_command group_tidy_commands[] = {
         .summary = "Delete the consumer groups that have been idle for a time",
         .notes =
             "Their offsets, retry topics and records of losses go too. Their dead letters stay.\n"
-            "A group without a LAST SERVED was abandoned before the upgrade to release 0.8, and\n"
-            "counts as idle. One that has never consumed stays. Every broker group must respond.\n",
+            "A group that has never consumed stays, and one from before release 0.8 counts as\n"
+            "served at the upgrade. Every broker group must respond.\n",
         .flags = prune_flags,
         .options_size = sizeof(struct tidy_options),
         .run = run_prune,

@@ -5,6 +5,7 @@ The commands come from the CLI's help, so a new one fails here until it has a ca
 
 import json
 import shlex
+from pathlib import Path
 
 from tests.testkit.cli.command_table import commands, with_dry_run
 from tests.testkit.cli.every_command import NO_GROUP_TO_MISS, CommandCase, two_separate_groups
@@ -41,7 +42,7 @@ WITH_A_GROUP_DOWN = {
     "message trace": "Orders order-1", "message tail": "Orders", "message delayed": "Orders",
     "dlq list": "", "dlq show": "Billing", "dlq replay": "Billing --all",
     "dlq purge": "Billing --yes", "dlq discard": "Billing order-1",
-    "message reconcile": "Orders /dev/null -g Billing",
+    "message reconcile": "Orders {directory}/keys -g Billing",
     "config list": "", "config get": "fileReservedTime", "config set": "fileReservedTime=100",
     "config unset": "fileReservedTime",
     "user create": "late --file {directory}/late", "user update": "late --status disable",
@@ -93,6 +94,7 @@ class MissingGroups(CommandCase):
             for flag in "--dry-run", "":
                 done = self.run_cli(f"{line} {flag}")
                 self.assertEqual(done.returncode, UNREACHABLE, done)
+        Path(cluster.directory, "keys").write_text("order-1\n", encoding="ascii")
         for name, case in WITH_A_GROUP_DOWN.items():
             arguments, status = case if isinstance(case, tuple) else (case, UNREACHABLE)
             action = f"{name} {arguments.format(directory=cluster.directory)}"
