@@ -366,12 +366,22 @@ static struct stored_copy locate(struct reading *reading, enum shelf shelf, cons
     return copy;
 }
 
-/* A reused or forwarded message has the same id, but other keys or another topic. */
+static const char *origin_of(const json_t *message)
+{
+    return json_member_word(json_object_get(message, "properties"), PROPERTY_RETRY_TOPIC);
+}
+
+/* A reused or forwarded message has the same id, but other keys or another topic. A copy keeps the
+ * origin that its message had, and a client may leave the namespace out of one. */
 static bool is_copy(const json_t *row, const json_t *message)
 {
-    const char *origin = json_member_word(json_object_get(row, "properties"), PROPERTY_RETRY_TOPIC);
+    const char *origin = origin_of(row);
+    const char *topic = json_member_word(message, "topic");
+    const char *bare = strrchr(topic, '%');
     return strcmp(json_member_word(row, "keys"), json_member_word(message, "keys")) == 0 &&
-           (origin[0] == '\0' || strcmp(origin, json_member_word(message, "topic")) == 0);
+           (origin[0] == '\0' || strcmp(origin, topic) == 0 ||
+            strcmp(origin, origin_of(message)) == 0 ||
+            (bare != NULL && strcmp(origin, bare + 1) == 0));
 }
 
 /* Appends a struct stored_copy for each of the message's retries or dead letters, which `rows`

@@ -176,7 +176,7 @@ static enum cli_exit conclude(const struct run *run)
         cli_fail(cli, CLI_OK, "keys that consumers get more than once (COPIES): %lld",
                  (long long)run->repeated);
     }
-    return unknown > 0
+    return unknown > 0 || fate_book_trouble(run->book) != NULL
                ? cli_fail(cli, CLI_UNREACHABLE,
                           "the result is incomplete; unknown: %lld, needing an operator: %lld",
                           unknown, stuck)

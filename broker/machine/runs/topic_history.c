@@ -226,7 +226,8 @@ static struct slice topic_row(const struct topic_history *history, uint8_t row[T
     row[65] = (uint8_t)history->last_eviction.rule;
     le64_put(row + 66, history->last_eviction.first_ms);
     le64_put(row + 74, history->last_eviction.last_ms);
-    if (history->deleted_size != 0 || history->last_eviction.rule != NO_LOSS) {
+    if (history->deleted_size != 0 || history->last_eviction.rule != NO_LOSS ||
+        history->last_eviction.last_ms != 0) {
         return slice_of(row, TOPIC_ROW_MAX);
     }
     return slice_of(row, history->import_end == 0 ? TOPIC_ROW_SIZE : TOPIC_ROW_IMPORTED);

@@ -162,6 +162,18 @@ def test_no_message_takes_the_fate_of_another(shop):
     assert shop.fates("first") == {"first": "unknown"}
 
 
+def test_a_forwarded_message_keeps_its_dead_letter_until_a_purge(shop):
+    shop.fail(shop.send("forwarded", RETRY_TOPIC="Upstream"), -1)
+    shop.consume("Pay", 0, 1)
+    assert shop.fates("forwarded") == {"forwarded": "dead letter"}
+    shop.cluster.cli("topic", "purge", "%DLQ%ledger", "--all")
+    assert shop.fates("forwarded") == {"forwarded": "unknown"}
+    shop.fail(shop.send("later"), -1)
+    shop.send("done")
+    shop.consume("Pay", 1, 3)
+    assert list(shop.fates("later", "done").values()) == ["dead letter", "finished"]
+
+
 def test_what_cannot_be_known_is_never_finished_or_missing(shop):
     cluster = shop.cluster
     shop.send("done")

@@ -150,8 +150,8 @@ class Table:
         for topic, tag in itertools.product(FILTERED, ("other", "pinned", "other")):
             ways("send", topic, tag, 1)
         ways("flow", "late", "pinned", 2000)
-        # A pop consumer leaves first, because its next failure would hide the message for longer.
-        for cell in sorted(cells("failed-away"), key=lambda cell: cell.way != "pop"):
+        # Those that pop leave first, because later failures would hide the message for longer.
+        for cell in sorted(cells("failed-away"), key=lambda cell: (*POPS, cell.way).index(cell.way)):
             wait_for(f"{cell}'s failure", lambda cell=cell: int(ways("failures", cell)), 60)
             ways("stop", cell)
         self.pay()

@@ -298,7 +298,11 @@ static enum status discard_front(struct machine *machine, const struct operation
         if (discard->topic_changed_index != 0 && machine_gate(machine) == STATUS_OK) {
             return STATUS_STALE;
         }
-        topic_history_change(machine, topic)->last_eviction = (struct eviction){NO_LOSS, 0, 0};
+        // A purge is no loss, but machine_deleted_until_ms() needs its time.
+        uint64_t until_ms =
+            machine_has(machine, CAPABILITY_SUBSCRIPTIONS) ? machine->meta.clock_ms : 0;
+        topic_history_change(machine, topic)->last_eviction =
+            (struct eviction){NO_LOSS, 0, until_ms};
     }
     uint64_t mean_size = topic_mean_size(topic);
     for (size_t at = 0; at < discard->data.size; at += item_size) {
