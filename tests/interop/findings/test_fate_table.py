@@ -151,7 +151,8 @@ class Table:
             ways("send", topic, tag, 1)
         ways("flow", "late", "pinned", 2000)
         # Those that pop leave first, because later failures would hide the message for longer.
-        for cell in sorted(cells("failed-away"), key=lambda cell: (*POPS, cell.way).index(cell.way)):
+        for cell in sorted(cells("failed-away"),
+                           key=lambda cell: (*POPS, cell.way).index(cell.way)):
             wait_for(f"{cell}'s failure", lambda cell=cell: int(ways("failures", cell)), 60)
             ways("stop", cell)
         self.pay()
