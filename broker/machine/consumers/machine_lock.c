@@ -45,7 +45,7 @@ struct lock {
 static struct lock *find(const struct machine *machine, struct slice group, struct slice topic,
                          int32_t queue_id)
 {
-    if (group.size > NAME_MAX_SIZE || topic.size > NAME_MAX_SIZE) {
+    if (group.size > NAME_MAX_SIZE || topic.size == 0 || topic.size > NAME_MAX_SIZE) {
         return NULL;
     }
     struct key key = key_lock(group, topic, queue_id);
