@@ -1,7 +1,9 @@
 /* Access control. A nameserver stores no users: it asks a broker about each signed request, so that
  * grants and revocations apply here too. */
 #include "common/remoting/codes.h"
+#include "common/remoting/diagnosis/rejection_report.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/names.h"
 #include "common/remoting/response_status.h"
 #include "common/remoting/security/signature.h"
 #include "nameserver/container_routes.h"
@@ -36,6 +38,27 @@ static void note_caller(struct connection *connection, const struct command *com
     }
 }
 
+void nameserver_send(struct connection *connection, const struct command *request,
+                     const struct command *response)
+{
+    struct rejection rejection = {.port = REJECTED_AT_NAMESERVER,
+                                  .client = conn_peer(connection->conn)};
+    bool node = conn_has_cluster_key(connection->conn);
+    bool missing = response->code == RESPONSE_TOPIC_NOT_EXIST;
+    command_find(request, "topic", &rejection.topic);
+    // Stock clients keep asking for system topics and retry topics that may never exist.
+    bool of_application =
+        request->code == REQUEST_GET_ROUTEINFO_BY_TOPIC && !node &&
+        !(missing && (topic_is_system(rejection.topic) || slice_starts_with(rejection.topic, "%")));
+    if (rejection_of_response(request->code, of_application, response, &rejection)) {
+        rejection.weight = node || missing ? REJECTION_LISTED : rejection.weight;
+        log_rejection(connection->nameserver->options.log, &rejection);
+    }
+    if (!command_is_oneway(request)) {
+        conn_send_command(connection->conn, response);
+    }
+}
+
 static void respond(struct connection *connection, const struct command *command)
 {
     struct command response;
@@ -65,9 +88,7 @@ static void respond(struct connection *connection, const struct command *command
         command_init_response(&response, command, 0);
         response_set_status(&response, STATUS_OVERLOADED, (struct slice){0});
     }
-    if (!command_is_oneway(command)) {
-        conn_send_command(connection->conn, &response);
-    }
+    nameserver_send(connection, command, &response);
 }
 
 static void deny(struct connection *connection, const struct command *command, enum status status,
@@ -82,9 +103,7 @@ static void deny(struct connection *connection, const struct command *command, e
                  command->code, reason);
     command_init_response(&response, command, 0);
     response_set_status(&response, status, reason);
-    if (!command_is_oneway(command)) {
-        conn_send_command(connection->conn, &response);
-    }
+    nameserver_send(connection, command, &response);
 }
 
 static void conclude(struct connection *client, const struct command *command,
@@ -95,7 +114,7 @@ static void conclude(struct connection *client, const struct command *command,
         deny(client, command, STATUS_NO_LEADER,
              slice_text("no broker is available to check the credentials; try again"));
     } else if (verdict->code != RESPONSE_SUCCESS) {
-        conn_note_failed_login(client->conn);
+        conn_note_failed_login(client->conn, command);
         deny(client, command, STATUS_DENIED, verdict->remark);
     } else {
         command_find(verdict, "user", &user);

@@ -1,8 +1,11 @@
 /* raftmq-nameserver: options, signals, the loop. */
+#include "common/base/file.h"
 #include "common/base/json/log_json.h"
 #include "common/base/process/notify.h"
+#include "common/base/rejections.h"
 #include "common/base/tls_keys.h"
 #include "common/net/process_limits.h"
+#include "nameserver/missing_topics.h"
 #include "nameserver/monitor.h"
 #include "nameserver/nameserver.h"
 #include "nameserver/settings.h"
@@ -17,6 +20,7 @@ enum { EXIT_USAGE = 2, SIGNAL_COUNT = 3 };
 struct program {
     uv_loop_t loop;
     uv_signal_t signals[SIGNAL_COUNT];
+    uv_timer_t start_check;
     int argc;
     char **argv;
     struct log log;
@@ -186,6 +190,34 @@ static void reload(struct program *program)
     config_free(fresh);
 }
 
+/* Whether a configuration file is a pipe, which cannot be read again. */
+static bool reads_stream(int argc, char **argv)
+{
+    bool found = false;
+    optind = 1;
+    for (int option; (option = getopt_long(argc, argv, "c:p:s:h", long_options, NULL)) != -1;) {
+        found |= option == 'c' && file_is_stream(optarg);
+    }
+    return found;
+}
+
+/* Reads the configuration and the files that it names, as the next start would. */
+static void on_start_check(uv_timer_t *timer)
+{
+    struct program *program = timer->data;
+    struct buf error = {0};
+    struct log trial = {.level = LOG_ERROR, .trial = &error};
+    struct config *fresh = nameserver_settings_new(&trial);
+    if (reads_stream(program->argc, program->argv) ||
+        (read_options(fresh, program->argc, program->argv) == ACTION_RUN &&
+         accept_settings(fresh, &trial))) {
+        buf_clear(&error);
+    }
+    log_start_check(&program->log, buf_slice(&error));
+    config_free(fresh);
+    buf_close(&error);
+}
+
 static void on_signal(uv_signal_t *handle, int number)
 {
     struct program *program = handle->data;
@@ -197,6 +229,7 @@ static void on_signal(uv_signal_t *handle, int number)
     for (int i = 0; i < SIGNAL_COUNT; i++) {
         uv_close((uv_handle_t *)&program->signals[i], NULL);
     }
+    uv_close((uv_handle_t *)&program->start_check, NULL);
     nameserver_monitor_stop(&program->monitor);
     nameserver_close(program->nameserver, on_closed, program);
 }
@@ -226,6 +259,10 @@ static int run(struct program *program)
         uv_signal_init(&program->loop, &program->signals[i]);
         uv_signal_start(&program->signals[i], on_signal, numbers[i]);
     }
+    uint64_t check_ms = 1000 * (uint64_t)start_check_period_s(MISHAP_MEMORY_MS);
+    program->start_check.data = program;
+    uv_timer_init(&program->loop, &program->start_check);
+    uv_timer_start(&program->start_check, on_start_check, check_ms, check_ms);
     notify_supervisor(&program->log, "READY=1");
     uv_run(&program->loop, UV_RUN_DEFAULT);
     uv_loop_close(&program->loop);
@@ -254,7 +291,9 @@ int main(int argc, char **argv)
     } else if (action == ACTION_CHECK) {
         puts("The configuration is valid.");
     } else if (action == ACTION_RUN) {
+        program.log.rejections = rejections_new(clock_system(), MISHAP_MEMORY_MS);
         code = run(&program);
+        rejections_free(program.log.rejections);
     }
     config_free(program.settings);
     return code;

@@ -37,24 +37,21 @@ void missing_topics_note(struct mishaps *mishaps, struct slice topic, struct hos
     }
 }
 
-void missing_topics_report(const struct mishaps *mishaps, uint64_t now_ms, struct buf *out)
+void missing_topics_report(const struct mishaps *mishaps, uint64_t now_ms,
+                           struct observations *report)
 {
-    struct observations report;
     uint64_t since_ms = now_ms > MISHAP_MEMORY_MS ? now_ms - MISHAP_MEMORY_MS : 0;
-    observations_begin(&report, out);
     MAP_FOREACH(node, &mishaps->kinds[OBSERVED_TOPIC_MISSING])
     {
         const struct mishap *mishap = CONTAINER_OF(node, struct mishap, node);
-        if (mishap->persisted_ms >= PERSISTS_MS && mishap_begin(mishap, &report, since_ms)) {
-            observation_end(&report);
+        if (mishap->persisted_ms >= PERSISTS_MS && mishap_begin(mishap, report, since_ms)) {
+            observation_end(report);
         }
     }
     MAP_FOREACH(node, &mishaps->kinds[OBSERVED_CREDENTIALS_REJECTED])
     {
-        if (mishap_begin(CONTAINER_OF(node, struct mishap, node), &report, since_ms)) {
-            observation_end(&report);
+        if (mishap_begin(CONTAINER_OF(node, struct mishap, node), report, since_ms)) {
+            observation_end(report);
         }
     }
-    observations_end(&report);
-    json_end(&report.json, '}');
 }

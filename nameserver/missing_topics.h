@@ -11,9 +11,10 @@ enum { MISHAP_MEMORY_MS = 45000 };
 void missing_topics_note(struct mishaps *mishaps, struct slice topic, struct host client,
                          uint64_t now_ms);
 
-/* Appends a report (observations.h) of the missing topics, some of which may have been created
+/* Adds observations of the missing topics, some of which may have been created
  * since, and of the clients that TLS kept from asking (conn_mishap.h). */
-void missing_topics_report(const struct mishaps *mishaps, uint64_t now_ms, struct buf *out);
+void missing_topics_report(const struct mishaps *mishaps, uint64_t now_ms,
+                           struct observations *report);
 
 enum { DELETED_TOPICS_KEPT = 1024 };
 

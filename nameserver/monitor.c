@@ -49,6 +49,7 @@ static void put_metrics(const struct nameserver_monitor *monitor, struct buf *ou
         &writer, "raftmq_certificate_expiry_timestamp_seconds",
         "When the first of the node's TLS certificates expires; 0 without a certificate file.");
     prometheus_sample(&writer, monitor->certificate_expiry_ms / 1000);
+    prometheus_rejections(&writer, monitor->nameserver->options.log->rejections);
     prometheus_family(&writer, BOUND_USED_FAMILY);
     put_bounds(&writer, monitor, monitor->used);
     prometheus_family(&writer, BOUND_LIMIT_FAMILY);

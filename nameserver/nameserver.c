@@ -1,6 +1,7 @@
 #include "nameserver/nameserver.h"
 
 #include "common/base/process/sandbox.h"
+#include "common/base/rejections.h"
 #include "common/net/conn_mishap.h"
 #include "common/net/tls_config.h"
 #include "common/remoting/codes.h"
@@ -65,7 +66,9 @@ enum status nameserver_new(const struct nameserver_options *options, struct name
     list_init(&nameserver->brokers);
     conn_share_init(&nameserver->share, (size_t)4 * CONN_SHARE_MEMORY_MIN);
     conn_gate_init(&nameserver->gate, SIZE_MAX);
-    enum status status = listen_host(options, &host) ? STATUS_OK : STATUS_INVALID_ARGUMENT;
+    enum status status = listen_host(options, &host)
+                             ? proxy_list_read(options->settings, &nameserver->proxies)
+                             : STATUS_INVALID_ARGUMENT;
     if (status == STATUS_OK) {
         warn_of_sandbox(options->log, path);
         status = kv_config_open(path, &nameserver->kv);
@@ -140,6 +143,8 @@ enum status nameserver_check(const struct nameserver_options *options)
     tls_free(tls);
     bool key_required;
     status = status == STATUS_OK ? check_cluster_key(options, &key_required) : status;
+    status =
+        status == STATUS_OK ? proxy_list_read(options->settings, &(struct proxy_list){0}) : status;
     return listen_host(options, &host) ? status : STATUS_INVALID_ARGUMENT;
 }
 
@@ -182,6 +187,8 @@ static void on_pending(struct listener *listener)
         .tls_only = nameserver->tls_only,
         .gate = nameserver->key_required ? &nameserver->gate : NULL,
         .share = &nameserver->share,
+        .port = REJECTED_AT_NAMESERVER,
+        .proxies = &nameserver->proxies,
     };
     list_init(&connection->changes);
     connection->nameserver = nameserver;

@@ -2,6 +2,7 @@
 #ifndef NAMESERVER_NAMESERVER_INTERNAL_H
 #define NAMESERVER_NAMESERVER_INTERNAL_H
 
+#include "common/base/security/proxy_protocol.h"
 #include "common/net/conn_share.h"
 #include "common/net/listener.h"
 #include "common/net/rpc.h"
@@ -56,6 +57,7 @@ struct nameserver {
     struct list brokers; /* struct connection of a registrar; the last was heard last. */
     struct rpc *rpc;     /* NULL until first used. */
     struct audit_limit denials;
+    struct proxy_list proxies;
     struct mishaps mishaps; /* See missing_topics.h. */
     struct listener listener;
     struct listener external; /* Port 0: not open. */
@@ -137,5 +139,9 @@ enum status nameserver_delete_kv(struct request *request);
 enum status nameserver_list_kv(struct request *request);
 enum status nameserver_update_config(struct request *request);
 enum status nameserver_get_config(struct request *request);
+
+/* Sends the response unless the request is one-way, and counts it if it is an error. */
+void nameserver_send(struct connection *connection, const struct command *request,
+                     const struct command *response);
 
 #endif

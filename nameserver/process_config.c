@@ -1,5 +1,6 @@
 /* Key-value configuration (100-102, 219) and the nameserver's own (318, 319). */
 #include "common/base/settings/config_syntax.h"
+#include "common/remoting/diagnosis/rejection_report.h"
 #include "nameserver/nameserver_internal.h"
 
 static enum status read_key(const struct command *command, struct slice *space, struct slice *key);
@@ -105,13 +106,31 @@ enum status nameserver_update_config(struct request *request)
     return status;
 }
 
+static enum status report_applications(const struct request *request)
+{
+    struct nameserver *nameserver = request->nameserver;
+    struct observations report;
+    int64_t lasting_ms = MISHAP_MEMORY_MS;
+    enum status status = command_i64(request->command, FIELD_LASTING, false, &lasting_ms);
+    observations_begin(&report, &nameserver->body);
+    missing_topics_report(&nameserver->mishaps, request->now_ms, &report);
+    rejections_report(nameserver->options.log->rejections,
+                      &(struct rejection_query){.clock = nameserver->options.clock,
+                                                .lasting_ms = (uint64_t)lasting_ms},
+                      &report);
+    observations_end(&report);
+    json_member_bool(&report.json, MEMBER_COUNTS_REJECTIONS, true);
+    json_end(&report.json, '}');
+    return status;
+}
+
 enum status nameserver_get_config(struct request *request)
 {
     struct nameserver *nameserver = request->nameserver;
     bool applications = false;
     enum status status = command_bool(request->command, FIELD_APPLICATIONS, &applications);
     if (applications) {
-        missing_topics_report(&nameserver->mishaps, request->now_ms, &nameserver->body);
+        status = report_applications(request);
     } else {
         config_print(nameserver->options.settings, &nameserver->body);
     }

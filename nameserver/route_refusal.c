@@ -48,7 +48,7 @@ static void reject(struct connection *connection, const struct command *command)
     command_init_response(&response, command, 0);
     response_set_status(&response, STATUS_BUSY, buf_slice(&nameserver->remark));
     command_add(&response, FIELD_DOUBT, slice_text(DOUBT_PARTIAL));
-    conn_send_command(connection->conn, &response);
+    nameserver_send(connection, command, &response);
 }
 
 bool route_refusal_takes(struct connection *connection, const struct command *command)

@@ -76,7 +76,7 @@ bool route_wait_takes(struct connection *connection, const struct command *comma
         struct command response;
         command_init_response(&response, command, 0);
         response_set_status(&response, STATUS_OVERLOADED, (struct slice){0});
-        conn_send_command(connection->conn, &response);
+        nameserver_send(connection, command, &response);
         return true;
     }
     if (!list_linked(&waiter->link)) {

@@ -1,6 +1,7 @@
 #include "nameserver/settings.h"
 
 #include "common/base/json/log_json.h"
+#include "common/base/security/proxy_protocol.h"
 #include "common/base/settings/http_keys.h"
 #include "common/base/tls_keys.h"
 
@@ -13,6 +14,7 @@ static const struct config_key keys[] = {
      "address in routes, and clients of a published port get the externalAddress."},
     {"bindAddress", CONFIG_TEXT, "0.0.0.0", 0, 0,
      "IP address or host name to bind. :: binds all IPv4 and IPv6 interfaces."},
+    {"trustedProxies", CONFIG_TEXT, "", 0, 0, TRUSTED_PROXIES_HELP},
     {"kvConfigPath", CONFIG_TEXT, "kvConfig.json", 0, 0,
      "File that stores the key-value configuration of ordered topics."},
     {"orderMessageEnable", CONFIG_BOOLEAN, "false", 0, 0,

@@ -110,3 +110,9 @@ enum status file_make_directories(const char *path)
     errno = error;
     return error == 0 ? STATUS_OK : STATUS_IO;
 }
+
+bool file_is_stream(const char *path)
+{
+    struct stat found;
+    return stat(path, &found) == 0 && !S_ISREG(found.st_mode);
+}

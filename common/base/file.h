@@ -18,4 +18,7 @@ WARN_UNUSED enum status file_replace(const char *path, struct slice content);
 /* mkdir -p. Errors: STATUS_IO, with errno set. */
 WARN_UNUSED enum status file_make_directories(const char *path);
 
+/* Whether the path is a pipe or a device, whose content can be read only once. */
+bool file_is_stream(const char *path);
+
 #endif

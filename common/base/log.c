@@ -1,5 +1,6 @@
 #include "common/base/log.h"
 
+#include "common/base/buf.h"
 #include "common/base/json/log_json.h"
 #include "common/base/utf8.h"
 
@@ -42,6 +43,7 @@ void log_write(const struct log *log, enum log_level level, const char *phrase, 
     int more = snprintf(line + size, sizeof line - size, ".%03ldZ %-5s %s: %s ",
                         now.tv_nsec / 1000000, level_names[level], log->name, phrase);
     size += more < 0 ? 0 : (size_t)more;
+    size_t text_at = size - strlen(phrase) - 1;
     if (size < sizeof line) {
         va_list args;
         va_start(args, format);
@@ -56,6 +58,12 @@ void log_write(const struct log *log, enum log_level level, const char *phrase, 
         size--;
     }
     utf8_mask_controls(line, size);
+    if (log->trial != NULL) {
+        if (log->trial->size == 0 && text_at < size) {
+            buf_put(log->trial, line + text_at, size - text_at);
+        }
+        return;
+    }
     if (log_is_json()) {
         log_write_json(log, phrase, slice_of(line, size));
         return;

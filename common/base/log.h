@@ -14,9 +14,11 @@
 enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR, LOG_SILENT };
 
 struct log {
-    FILE *out;                    /* Borrowed. */
-    _Atomic enum log_level level; /* Less than this is not written. A reload changes it. */
-    char name[64];                /* "node-1/broker-a" */
+    FILE *out;                     /* Borrowed. */
+    _Atomic enum log_level level;  /* Less than this is not written. A reload changes it. */
+    char name[64];                 /* "node-1/broker-a" */
+    struct rejections *rejections; /* The server's account (rejections.h); borrowed, or NULL. */
+    struct buf *trial; /* If set, nothing is written, and this takes the first line's text. */
 };
 
 /* A logger that says who speaks. Copies name. */

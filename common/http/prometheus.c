@@ -1,6 +1,7 @@
 #include "common/http/prometheus.h"
 
 #include "common/base/process/process_memory.h"
+#include "common/base/rejections.h"
 #include "common/base/utf8.h"
 
 #include <inttypes.h>
@@ -118,4 +119,23 @@ void prometheus_process(struct prometheus *writer, uint64_t started_ms)
     prometheus_family(writer, "process_start_time_seconds", "Start time since the Unix epoch.");
     prometheus_seconds(writer, started_ms * 1000);
     put_resident_memory(writer);
+}
+
+static void put_rejections(void *context, const char *port, const char *reason, uint64_t count)
+{
+    struct prometheus *writer = context;
+    size_t outer = writer->labels.size;
+    prometheus_label(writer, "port", slice_text(port));
+    prometheus_label(writer, "reason", slice_text(reason));
+    prometheus_sample(writer, count);
+    writer->labels.size = outer;
+}
+
+void prometheus_rejections(struct prometheus *writer, struct rejections *account)
+{
+    prometheus_family(writer, "raftmq_rejections_total",
+                      "Error responses, failed handshakes, and connections closed for a cause.");
+    if (account != NULL) {
+        rejections_visit_totals(account, put_rejections, writer);
+    }
 }

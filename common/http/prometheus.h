@@ -27,6 +27,10 @@ void prometheus_sample(struct prometheus *writer, uint64_t value);
 void prometheus_seconds(struct prometheus *writer, uint64_t microseconds);
 void prometheus_histogram(struct prometheus *writer, const struct latency *latency);
 
+/* Write the totals of a server's account of rejections. */
+struct rejections;
+void prometheus_rejections(struct prometheus *writer, struct rejections *account);
+
 /* Write the version, CPU time, memory and start time (ms since the Unix epoch) of this process. */
 void prometheus_process(struct prometheus *writer, uint64_t started_ms);
 

@@ -6,6 +6,7 @@
 #include "common/base/decimal.h"
 #include "common/base/file.h"
 #include "common/base/map.h"
+#include "common/base/rejections.h"
 #include "common/base/scoped.h"
 #include "common/http/deadlines.h"
 #include "common/net/listen_socket.h"
@@ -176,6 +177,61 @@ static enum MHD_Result respond(struct MHD_Connection *connection, struct http_re
     return result;
 }
 
+/* NULL if the response is no error. `kept_out`: a user of the port meets it, and not a scan. */
+static const char *reason_of(enum http_code code, bool *kept_out)
+{
+#define REASON(name)                                                                               \
+    case HTTP_##name:                                                                              \
+        return #name
+    *kept_out = code == HTTP_MISDIRECTED || code == HTTP_TOO_MANY_REQUESTS;
+    switch (code) {
+        REASON(BAD_REQUEST);
+        REASON(UNAUTHORIZED);
+        REASON(FORBIDDEN);
+        REASON(NOT_FOUND);
+        REASON(METHOD_NOT_ALLOWED);
+        REASON(CONFLICT);
+        REASON(LENGTH_REQUIRED);
+        REASON(TOO_LARGE);
+        REASON(UNSUPPORTED_TYPE);
+        REASON(MISDIRECTED);
+        REASON(TOO_MANY_REQUESTS);
+        REASON(HEADERS_TOO_LARGE);
+        REASON(UNAVAILABLE);
+    case HTTP_OK:
+        break;
+    }
+    return NULL;
+#undef REASON
+}
+
+/* Other errors are counted without their text, which can quote a message's key. */
+static void count_rejection(const struct http_server *server, struct http_request *request,
+                            const struct http_response *response)
+{
+    bool kept_out;
+    const char *reason = reason_of(response->code, &kept_out);
+    if (reason == NULL || (response->code == HTTP_UNAVAILABLE &&
+                           slice_starts_with(slice_text(request->path), "/readyz"))) {
+        return;
+    }
+    SCOPED(buf_close) struct buf text = {0};
+    struct in_addr address = {0};
+    read_peer(request);
+    (void)inet_pton(AF_INET, request->peer, &address);
+    buf_put_text(&text, request->path);
+    if (kept_out && response->body.size > 0) {
+        buf_printf(&text, " %.*s", (int)response->body.size - 1, (const char *)response->body.data);
+    }
+    log_rejection(server->options.log,
+                  &(struct rejection){.port = REJECTED_AT_HTTP,
+                                      .request = request->post ? "POST" : "GET",
+                                      .reason = reason,
+                                      .weight = kept_out ? REJECTION_OF_TOOL : REJECTION_LISTED,
+                                      .text = buf_slice(&text),
+                                      .client.address = ntohl(address.s_addr)});
+}
+
 /* Checks a request by its headers, before any of the body is read. If it returns false, *response
  * holds the error. */
 static bool acceptable(const struct http_request *request, const char *method,
@@ -216,7 +272,11 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     struct http_response response = {.code = HTTP_OK, .type = "text/plain; charset=utf-8"};
     if (body == NULL) {
         *state = mem_zalloc(sizeof *body);
-        return acceptable(&request, method, &response) ? MHD_YES : respond(connection, &response);
+        if (acceptable(&request, method, &response)) {
+            return MHD_YES;
+        }
+        count_rejection(server, &request, &response);
+        return respond(connection, &response);
     }
     if (*piece_size > 0) {
         buf_put(body, piece, *piece_size);
@@ -233,6 +293,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     } else {
         http_fail(&response, HTTP_BAD_REQUEST, "too many parameters, or one contains a NUL");
     }
+    count_rejection(server, &request, &response);
     return respond(connection, &response);
 }
 

@@ -7,6 +7,7 @@
  * Handles: the socket, a timer (connect and idle time-outs) and an idle handle that is active only
  * while output waits, so that all frames queued in one turn of the loop leave in one write at the
  * start of the next, before the loop may block. */
+#include "common/base/security/proxy_protocol.h"
 #include "common/net/conn_internal.h"
 #include "common/net/dial.h"
 
@@ -39,6 +40,11 @@ enum status conn_accept(uv_stream_t *listener, const struct conn_options *option
     }
     conn->peer = socket_peer(&conn->tcp);
     conn->accepted = true;
+    conn->port = options->port;
+    conn->on_peer = options->on_peer;
+    if (options->proxies != NULL && proxy_list_has(options->proxies, conn->peer)) {
+        conn_move_input(conn, CONN_AWAITS_HEADER);
+    }
     conn_share_enter(conn, options->share);
     start(conn);
     conn_gate_enter(conn, options->gate);
@@ -193,7 +199,7 @@ static void on_timer(uv_timer_t *timer)
         buf_close(&conn->scratch);
     }
     if (conn->input == CONN_AWAITS_LOGIN && now >= conn->login_ms) {
-        conn->input = CONN_FLOWING;
+        conn_move_input(conn, CONN_FLOWING);
     }
     if (now >= conn->slot_end_ms) {
         conn_pacer_leave(conn);
@@ -230,6 +236,7 @@ void conn_close(struct conn *conn, enum status why)
     }
     conn->closing = true;
     conn->why = why;
+    conn_count_rejection(conn);
     conn_admit(conn);
     conn_share_leave(conn);
     conn_pacer_leave(conn);

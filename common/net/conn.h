@@ -22,6 +22,7 @@ enum {
 
 struct conn;
 struct conn_share;
+struct proxy_list;
 struct tls;
 
 /* Let writes to a broken connection fail instead of ending the process, in the calling thread only.
@@ -88,6 +89,13 @@ struct conn_options {
     struct conn_pacer *pacer; /* Of a connection that we make; may be NULL. */
     /* For another protocol: gets all input, unframed, instead of on_command. May be NULL. */
     void (*on_bytes)(struct conn *conn, struct slice bytes);
+    /* The kind of port (rejections.h) under which an accepted connection is counted if it ends for
+     * a cause. NULL: it is not counted. */
+    const char *port;
+    /* The peers that may begin with a PROXY header. Read by conn_accept() only; may be NULL. */
+    const struct proxy_list *proxies;
+    /* Such a header has changed conn_peer(), and no input was handed out yet. May be NULL. */
+    void (*on_peer)(struct conn *conn);
 };
 
 /* Accept a pending connection of a listening stream.
@@ -115,6 +123,9 @@ void conn_send_command(struct conn *conn, const struct command *command);
 /* Close, when the socket has taken what it can of the queued output without waiting; on_close
  * follows from the loop, never from within this call. Harmless when repeated. */
 void conn_close(struct conn *conn, enum status why);
+
+/* Names the peer's fault, as static text, for which the owner is about to close the connection. */
+void conn_blame(struct conn *conn, const char *violation);
 
 void *conn_context(const struct conn *conn);
 void conn_set_context(struct conn *conn, void *context);

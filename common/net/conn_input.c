@@ -1,4 +1,5 @@
 /* What a connection receives: TLS is taken off, frames are handed out. */
+#include "common/base/security/proxy_protocol.h"
 #include "common/net/conn_internal.h"
 
 enum {
@@ -7,6 +8,7 @@ enum {
     TLS_CHANGE_CIPHER_SPEC = 0x14,
     TLS_CLIENT_HELLO = 0x16,
     TLS_HANDSHAKE = 0x16,
+    TLS_HELLO_MINOR_AT = 10,
     TLS_MAJOR_VERSION = 3,
     TLS_RECORD_HEADER_SIZE = 5, /* Type, version, and two bytes of length. */
     TLS_RECORD_MAX = 16 * 1024,
@@ -20,6 +22,28 @@ static bool decrypt(struct conn *conn);
 static void dispatch(struct conn *conn);
 static bool next_frame(struct conn *conn, struct slice *frame);
 static void settle_input(struct conn *conn);
+
+#define STATE(name) (1U << CONN_##name)
+/* Each wait begins and ends in CONN_FLOWING, so a connection never waits for two things. */
+static const unsigned allowed_moves[] = {
+    [CONN_FLOWING] = STATE(AWAITS_TURN) | STATE(AWAITS_CLOSE) | STATE(AWAITS_HANDSHAKE) |
+                     STATE(AWAITS_MEMORY) | STATE(AWAITS_LOGIN) | STATE(AWAITS_OWNER) |
+                     STATE(AWAITS_HEADER),
+    [CONN_AWAITS_TURN] = STATE(FLOWING),
+    [CONN_AWAITS_CLOSE] = STATE(FLOWING),
+    [CONN_AWAITS_HANDSHAKE] = STATE(FLOWING),
+    [CONN_AWAITS_MEMORY] = STATE(FLOWING),
+    [CONN_AWAITS_LOGIN] = STATE(FLOWING),
+    [CONN_AWAITS_OWNER] = STATE(FLOWING),
+    [CONN_AWAITS_HEADER] = STATE(FLOWING),
+};
+#undef STATE
+
+void conn_move_input(struct conn *conn, enum conn_input to)
+{
+    ASSERT((allowed_moves[conn->input] >> to & 1) != 0);
+    conn->input = to;
+}
 
 static void resize(struct buf *buf, size_t capacity)
 {
@@ -45,7 +69,8 @@ static bool watches_for_close(const struct conn *conn)
 
 void conn_update_reading(struct conn *conn)
 {
-    bool want = conn->open && !conn->closing && (listens(conn) || watches_for_close(conn));
+    bool want = conn->open && !conn->closing &&
+                (listens(conn) || watches_for_close(conn) || conn->input == CONN_AWAITS_HEADER);
     if (want && !conn->reading) {
         conn->reading = uv_read_start((uv_stream_t *)&conn->tcp, on_alloc, on_read) == 0;
         if (!conn->reading) {
@@ -153,8 +178,34 @@ static bool has_deferrable_input(const struct conn *conn)
             are_handshake_records(buf_slice(&conn->encrypted)));
 }
 
+/* Takes a proxy's PROXY header, if it sends one. False if more bytes are needed, or it closes. */
+static bool take_proxy_header(struct conn *conn)
+{
+    size_t size = 0;
+    enum status status = proxy_header_parse(buf_slice(&conn->in), &size, &conn->peer);
+    if (status == STATUS_MALFORMED) {
+        conn_blame(conn, "the PROXY header is malformed");
+        conn_close(conn, status);
+    }
+    if (status == STATUS_MALFORMED || status == STATUS_PENDING) {
+        return false;
+    }
+    conn_move_input(conn, CONN_FLOWING);
+    if (status == STATUS_OK) {
+        buf_consume(&conn->in, size);
+        conn->origin = conn->peer.address;
+        if (conn->on_peer != NULL) {
+            conn->on_peer(conn);
+        }
+    }
+    return true;
+}
+
 static void receive(struct conn *conn)
 {
+    if (conn->input == CONN_AWAITS_HEADER && !take_proxy_header(conn)) {
+        return;
+    }
     if (has_deferrable_input(conn) && conn_turn_defers_handshake(conn)) {
         conn_update_reading(conn);
         return;
@@ -180,6 +231,12 @@ static bool begin(struct conn *conn)
         return true;
     }
     bool encrypts = conn->in.data[0] == TLS_CLIENT_HELLO;
+    // HAProxy's ssl-hello-chk, and many scanners, offer only SSL 3.0. No client does.
+    if (!encrypts) {
+        conn_note_greeting(conn);
+    } else if (conn->in.size > TLS_HELLO_MINOR_AT && conn->in.data[TLS_HELLO_MINOR_AT] == 0) {
+        conn->greeting = GREETING_OTHER;
+    }
     if (encrypts ? conn->tls == NULL : conn->tls_only) {
         log_warn(conn->log,
                  encrypts ? "rejected a TLS connection: tls.server.mode disables TLS"
@@ -222,9 +279,12 @@ static bool decrypt(struct conn *conn)
         log_warn(conn->log, "connection closed: TLS failed", CONN_PEER_FORMAT " error=\"%s\"",
                  CONN_PEER_ARGS(conn), why);
         conn->tls_rejection = tls_session_rejection(conn->session);
+        conn->violation = why;
         conn_close(conn, status);
+        conn->violation = NULL;
         return false;
     }
+    conn_note_greeting(conn);
     if (conn->line != NULL && tls_session_agreed(conn->session)) {
         conn_pacer_leave(conn);
     }
@@ -251,7 +311,7 @@ static void dispatch(struct conn *conn)
     }
     struct slice frame;
     while (conn->on_bytes == NULL && !conn->closing && listens(conn) && next_frame(conn, &frame) &&
-           conn_login_allowed(conn) && conn_turn_begin(conn)) {
+           conn_turn_begin(conn)) {
         struct command command;
         buf_clear(&conn->scratch);
         if (command_decode(frame, &conn->scratch, &command) != STATUS_OK) {
@@ -259,6 +319,11 @@ static void dispatch(struct conn *conn)
             conn_turn_end(conn);
             break;
         }
+        if (!conn_login_allowed(conn, &command)) {
+            conn_turn_end(conn);
+            break;
+        }
+        conn->greeting = GREETING_REMOTING;
         conn->in_start += frame.size;
         conn->active_ms = uv_now(conn->tcp.loop);
         conn->events->on_command(conn, &command, frame);

@@ -10,7 +10,7 @@
 
 enum { CONN_HANDLE_COUNT = 3 };
 
-/* What input waits for. Every wait begins and ends in CONN_FLOWING. */
+/* What input waits for. Only conn_move_input() changes it. */
 enum conn_input {
     CONN_FLOWING,
     CONN_AWAITS_TURN,
@@ -18,7 +18,17 @@ enum conn_input {
     CONN_AWAITS_HANDSHAKE, /* See conn_turn_defers_handshake(). */
     CONN_AWAITS_MEMORY,
     CONN_AWAITS_LOGIN,
-    CONN_AWAITS_OWNER
+    CONN_AWAITS_OWNER,
+    CONN_AWAITS_HEADER, /* Its peer is a listed proxy. It is read, but nothing is handed out. */
+};
+
+/* What the first bytes of an accepted connection look like, after TLS is taken off. */
+enum conn_greeting {
+    GREETING_NONE,
+    GREETING_REMOTING,
+    GREETING_HTTP2,
+    GREETING_PROXY,
+    GREETING_OTHER
 };
 
 /* A connection's use of its loop's time. */
@@ -41,6 +51,7 @@ struct conn {
     uv_write_t writing;
     const struct conn_events *events;
     void (*on_bytes)(struct conn *conn, struct slice bytes);
+    void (*on_peer)(struct conn *conn);
     void *context;
     const struct log *log;
     struct host peer;
@@ -79,6 +90,9 @@ struct conn {
     bool failed_login;
     bool trusted;
     const char *tls_rejection; /* See tls_rejection(). */
+    const char *port;
+    const char *violation; /* See conn_blame(). */
+    enum conn_greeting greeting;
     bool plain_rejected;
     enum status why;
     int dial_error; /* Of libuv; 0 unless connecting has failed. */
@@ -99,6 +113,14 @@ struct conn {
 #define CONN_PEER_FORMAT "peer=%s"
 #define CONN_PEER_ARGS(conn) host_text((conn)->peer, (char[HOST_TEXT_SIZE]){0})
 
+/* Asserts that the table in conn_input.c allows the move. */
+void conn_move_input(struct conn *conn, enum conn_input to);
+
+/* Sets `greeting` from `in`, unless it is set. */
+void conn_note_greeting(struct conn *conn);
+/* As the connection closes, after `why` was set. */
+void conn_count_rejection(const struct conn *conn);
+
 /* After its buffers grew. May close this or other connections. */
 void conn_gate_charge(struct conn *conn);
 
@@ -112,7 +134,7 @@ void conn_dial_later(struct conn *conn);
 void conn_share_enter(struct conn *conn, struct conn_share *share);
 void conn_share_leave(struct conn *conn);
 /* Before a request. False: it has to wait, and input resumes by itself. */
-bool conn_login_allowed(struct conn *conn);
+bool conn_login_allowed(struct conn *conn, const struct command *request);
 
 struct conn_turns *conn_turns_open(uv_loop_t *loop);
 void conn_turns_close(struct conn_turns *turns);

@@ -36,7 +36,7 @@ static void grant_waiting(struct conn_share *share)
         struct conn *conn = CONTAINER_OF(first, struct conn, in_line);
         ASSERT(conn->input == CONN_AWAITS_MEMORY);
         heap_remove(&share->input_waiting, first);
-        conn->input = CONN_FLOWING;
+        conn_move_input(conn, CONN_FLOWING);
         grant(conn, first->due);
         conn_resume_later(conn);
     }
@@ -57,7 +57,7 @@ bool conn_input_reserve(struct conn *conn, size_t frame_size)
         grant(conn, frame_size);
         return true;
     }
-    conn->input = CONN_AWAITS_MEMORY;
+    conn_move_input(conn, CONN_AWAITS_MEMORY);
     heap_put(&share->input_waiting, &conn->in_line, frame_size, share->input_sequence++);
     return false;
 }
@@ -67,7 +67,7 @@ void conn_input_release(struct conn *conn)
     struct conn_share *share = conn->share;
     if (conn->input == CONN_AWAITS_MEMORY) {
         heap_remove(&share->input_waiting, &conn->in_line);
-        conn->input = CONN_FLOWING;
+        conn_move_input(conn, CONN_FLOWING);
     }
     if (conn->reserved > 0) {
         share->input_reserved -= conn->reserved;

@@ -1,4 +1,6 @@
+#include "common/base/map.h"
 #include "common/net/conn_internal.h"
+#include "common/remoting/security/signature.h"
 
 enum { LOGIN_BURST = 256, LOGIN_INTERVAL_MS = 50 };
 
@@ -61,20 +63,28 @@ void conn_set_origin(struct conn *conn, uint32_t address)
     conn->origin = address;
 }
 
-static struct slice origin_of(const struct conn *conn)
+/* Who logs in: the address, and the user that the request names. Many users share the address of a
+ * proxy. An unknown user counts like any other, or the delay would tell which users exist. */
+static struct slice login_of(const struct conn *conn, const struct command *request,
+                             uint64_t key[2])
 {
-    return slice_of(&conn->origin, sizeof conn->origin);
+    struct slice user = {0};
+    command_find(request, FIELD_ACCESS_KEY, &user);
+    key[0] = conn->origin;
+    key[1] = user.size == 0 ? 0 : map_hash(user);
+    return slice_of(key, 2 * sizeof key[0]);
 }
 
-void conn_note_failed_login(struct conn *conn)
+void conn_note_failed_login(struct conn *conn, const struct command *request)
 {
     if (conn->share != NULL) {
         conn->failed_login = true;
-        login_throttle_fail(&conn->share->logins, origin_of(conn), uv_now(conn->tcp.loop));
+        login_throttle_fail(&conn->share->logins, login_of(conn, request, (uint64_t[2]){0}),
+                            uv_now(conn->tcp.loop));
     }
 }
 
-bool conn_login_allowed(struct conn *conn)
+bool conn_login_allowed(struct conn *conn, const struct command *request)
 {
     // Delay the login before it is checked. If only rejections were delayed, the silence would give
     // the result away.
@@ -83,9 +93,10 @@ bool conn_login_allowed(struct conn *conn)
         return true;
     }
     uint64_t now = uv_now(conn->tcp.loop);
-    uint64_t delay_ms = login_throttle_delay_ms(&conn->share->logins, origin_of(conn), now);
+    uint64_t delay_ms = login_throttle_delay_ms(&conn->share->logins,
+                                                login_of(conn, request, (uint64_t[2]){0}), now);
     if (delay_ms > 0) {
-        conn->input = CONN_AWAITS_LOGIN;
+        conn_move_input(conn, CONN_AWAITS_LOGIN);
         conn->login_ms = now + delay_ms;
         conn_arm_timer(conn);
     }
@@ -96,13 +107,13 @@ void conn_decline_frame(struct conn *conn, struct slice frame)
 {
     ASSERT(conn->accepted && conn->dispatching && conn->in_start >= frame.size);
     conn->in_start -= frame.size;
-    conn->input = CONN_AWAITS_OWNER;
+    conn_move_input(conn, CONN_AWAITS_OWNER);
 }
 
 void conn_release_input(struct conn *conn)
 {
     if (conn->input == CONN_AWAITS_OWNER && !conn->closing) {
-        conn->input = CONN_FLOWING;
+        conn_move_input(conn, CONN_FLOWING);
         conn_resume_later(conn);
     }
 }

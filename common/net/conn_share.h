@@ -5,7 +5,7 @@
  *   wait, and the one that has been served least goes first, or the one with the shortest backlog.
  *   TLS handshakes get as much time again (conn_turns.c).
  * - Memory. Large unfinished frames and unread output each have a budget (conn_memory.c).
- * - Logins. Connections from an address with many failed logins are served slowly.
+ * - Logins. A user with many failed logins from an address is served slowly from there.
  *
  * Loop thread only. */
 #ifndef COMMON_NET_CONN_SHARE_H
@@ -65,6 +65,6 @@ void conn_release_input(struct conn *conn);
 /* Sets the IPv4 address whose failed logins count for this connection. The default is the peer's
  * address. */
 void conn_set_origin(struct conn *conn, uint32_t address);
-void conn_note_failed_login(struct conn *conn);
+void conn_note_failed_login(struct conn *conn, const struct command *request);
 
 #endif

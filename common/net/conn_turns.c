@@ -170,7 +170,7 @@ void conn_turn_cancel(struct conn *conn)
     } else {
         return;
     }
-    conn->input = CONN_FLOWING;
+    conn_move_input(conn, CONN_FLOWING);
 }
 
 static enum handshake_rank rank_of(const struct conn *conn)
@@ -190,7 +190,7 @@ bool conn_turn_defers_handshake(struct conn *conn)
     if (conn->input == CONN_FLOWING) {
         struct conn_turns *turns = conn->share->turns;
         uv_idle_start(&turns->next, on_iteration);
-        conn->input = CONN_AWAITS_HANDSHAKE;
+        conn_move_input(conn, CONN_AWAITS_HANDSHAKE);
         enum handshake_rank rank = rank_of(conn);
         uint64_t arrival = turns->sequence++;
         heap_put(&turns->greeting, &conn->in_line, rank,
@@ -210,7 +210,7 @@ bool conn_turn_defers_close(struct conn *conn, enum status why)
         turns->closes++;
         return false;
     }
-    conn->input = CONN_AWAITS_CLOSE;
+    conn_move_input(conn, CONN_AWAITS_CLOSE);
     conn->why = why;
     heap_put(&turns->hung_up, &conn->in_line, 0, turns->sequence++);
     return true;
@@ -258,7 +258,7 @@ bool conn_turn_begin(struct conn *conn)
     conn->turn.served_ns = u64_max(conn->turn.served_ns, turns->virtual_ns);
     uint64_t quantum_ns = conn->trusted ? ITERATION_NS : QUANTUM_NS;
     if (turns->spent_ns >= ITERATION_NS || conn->turn.spent_ns >= quantum_ns) {
-        conn->input = CONN_AWAITS_TURN;
+        conn_move_input(conn, CONN_AWAITS_TURN);
         heap_put(&turns->waiting, &conn->in_line, conn->turn.served_ns, turns->sequence);
         if (conn->share->is_urgent != NULL) {
             heap_put(&turns->shortest, &conn->turn.by_backlog, backlog_of(conn), turns->sequence);

@@ -1,6 +1,7 @@
 #include "common/net/node_stream.h"
 
 #include "common/base/list.h"
+#include "common/base/rejections.h"
 #include "common/net/dial.h"
 #include "common/net/tls.h"
 
@@ -182,11 +183,22 @@ static int encrypt_all(struct stream_cipher *cipher, const uv_buf_t *bufs, unsig
 
 /* --- Input -------------------------------------------------------------------------------- */
 
+void node_stream_count_rejection(const struct node_stream *stream, const struct log *log,
+                                 const char *reason, const char *text)
+{
+    log_rejection(log, &(struct rejection){.port = REJECTED_AT_RAFT,
+                                           .request = REJECTED_CONNECTION,
+                                           .reason = reason,
+                                           .text = slice_text(text),
+                                           .client = socket_peer(&stream->tcp)});
+}
+
 static int reject(struct node_stream *stream, const char *why)
 {
     struct node_tls *tls = stream->cipher->tls;
     buf_clear(&stream->cipher->plain);
     stream->cipher->delivered = 0;
+    node_stream_count_rejection(stream, tls->log, "CLUSTER_KEY", why);
     if (uv_now(stream->tcp.loop) >= tls->warning_due_ms) {
         tls->warning_due_ms = uv_now(stream->tcp.loop) + WARNING_PERIOD_MS;
         log_warn(tls->log, "rejected a peer on the Raft port",

@@ -31,6 +31,11 @@ void node_stream_as_client(struct node_stream *stream, struct node_tls *tls);
 /* Call from the close callback of `tcp`. */
 void node_stream_release(struct node_stream *stream);
 
+/* Counts the peer in the account of rejections, with a static `reason`. It makes no finding, since
+ * the links between nodes have their own. */
+void node_stream_count_rejection(const struct node_stream *stream, const struct log *log,
+                                 const char *reason, const char *text);
+
 /* An accepted connection on its way to another loop. */
 struct moved_stream {
     int fd;

@@ -46,6 +46,7 @@ struct tls_session {
     struct buf out;
     const char *rejection;
     bool agreed; /* The handshake is done. */
+    bool wants_only_http2;
 };
 
 static char *copy(const char *text)
@@ -387,6 +388,24 @@ static int select_http2(SSL *ssl, const unsigned char **selected, unsigned char 
     return result == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
+/* For a port without HTTP/2. Browsers and scanners offer HTTP/1.1 too; gRPC clients do not. */
+static int note_http2(SSL *ssl, const unsigned char **selected, unsigned char *selected_size,
+                      const unsigned char *offered, unsigned offered_size, void *context)
+{
+    struct tls_session *session = BIO_get_data(SSL_get_rbio(ssl));
+    (void)context;
+    *selected = NULL;
+    *selected_size = 0;
+    session->wants_only_http2 = memmem(offered, offered_size, "\2h2", 3) != NULL &&
+                                memmem(offered, offered_size, "http/1", 6) == NULL;
+    return SSL_TLSEXT_ERR_NOACK;
+}
+
+bool tls_session_wants_only_http2(const struct tls_session *session)
+{
+    return session->wants_only_http2;
+}
+
 void tls_session_move(struct tls_session *session, const struct tls *to)
 {
     BIO *bio = BIO_new(to->method);
@@ -443,9 +462,7 @@ static struct tls_session *session_begin(struct tls *tls, uint64_t now_ms,
                                          const struct host *server)
 {
     renew_or_keep(tls, now_ms);
-    if (tls->http2) {
-        SSL_CTX_set_alpn_select_cb(tls->context, select_http2, NULL);
-    }
+    SSL_CTX_set_alpn_select_cb(tls->context, tls->http2 ? select_http2 : note_http2, NULL);
     struct tls_session *session = mem_zalloc(sizeof *session);
     session->ssl = SSL_new(tls->context);
     tls_session_move(session, tls);

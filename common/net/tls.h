@@ -107,4 +107,7 @@ void tls_session_end(struct tls_session *session);
 /* What is to be sent to the other side. The caller clears it, or takes the memory. */
 struct buf *tls_session_out(struct tls_session *session);
 
+/* Whether the client's hello shows a gRPC client, on a server that does not offer HTTP/2. */
+bool tls_session_wants_only_http2(const struct tls_session *session);
+
 #endif

@@ -4,7 +4,7 @@
 
 #include <openssl/ec.h>
 #include <openssl/rand.h>
-#include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 enum { DAY_S = 24 * 3600, DAYS = 3650 };
 
@@ -30,6 +30,11 @@ void tls_certificate_make(EVP_PKEY **key, X509 **certificate)
                                       -1, 0) == 1);
     ASSERT(X509_set_issuer_name(made, name) == 1);
     ASSERT(X509_set_pubkey(made, pair) == 1);
+    // The C++ gRPC SDK checks the name, although it does not check the issuer.
+    X509_EXTENSION *names =
+        X509V3_EXT_conf_nid(NULL, NULL, NID_subject_alt_name, "DNS:localhost,IP:127.0.0.1,IP:::1");
+    ASSERT(names != NULL && X509_add_ext(made, names, -1) == 1);
+    X509_EXTENSION_free(names);
     ASSERT(X509_sign(made, pair, EVP_sha256()) > 0);
     *key = pair;
     *certificate = made;

@@ -10,6 +10,9 @@ static const char *of_verification(long result)
         return TLS_REJECTION_EXPIRED;
     case X509_V_ERR_CERT_NOT_YET_VALID:
         return TLS_REJECTION "the peer's certificate is not valid yet";
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+        return TLS_REJECTION_ISSUER;
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
         return TLS_REJECTION "the peer's certificate is for another host";

@@ -33,6 +33,14 @@ void consumer_list_encode(const struct name_list *client_ids, struct buf *out)
     names_encode("consumerIdList", client_ids, out);
 }
 
+enum status group_deletion_decode(struct slice text, struct body *body, struct name_list *out,
+                                  bool *clean_offsets)
+{
+    enum status status = names_decode(text, "groupNameList", body, out);
+    *clean_offsets = status == STATUS_OK && json_get_bool(body->json, "cleanOffset", false);
+    return status;
+}
+
 void group_list_encode(const struct name_list *groups, struct buf *out)
 {
     names_encode("groupList", groups, out);

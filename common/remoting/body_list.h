@@ -9,7 +9,7 @@ struct name_list {
     const struct slice *names;
 };
 
-/* TopicList (206, 224, 304, 305, 311-313, 343). broker_address may be empty. */
+/* TopicList (206, 224, 304, 305, 311-313, 343, 5002). broker_address may be empty. */
 WARN_UNUSED enum status topic_list_decode(struct slice text, struct body *body,
                                           struct name_list *out);
 void topic_list_encode(const struct name_list *topics, struct slice broker_address,
@@ -19,6 +19,10 @@ void topic_list_encode(const struct name_list *topics, struct slice broker_addre
 WARN_UNUSED enum status consumer_list_decode(struct slice text, struct body *body,
                                              struct name_list *out);
 void consumer_list_encode(const struct name_list *client_ids, struct buf *out);
+
+/* DeleteSubscriptionGroupListRequestBody (5003). */
+WARN_UNUSED enum status group_deletion_decode(struct slice text, struct body *body,
+                                              struct name_list *out, bool *clean_offsets);
 
 /* GroupList (300). */
 void group_list_encode(const struct name_list *groups, struct buf *out);

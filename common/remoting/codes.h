@@ -148,6 +148,8 @@ enum request_target { TO_NONE, TO_BROKER, TO_NAMESERVER, TO_CLIENT, TO_CONTROLLE
     X(AUTH_DELETE_ACL, 3008, TO_BROKER)                                                            \
     X(AUTH_GET_ACL, 3009, TO_BROKER)                                                               \
     X(AUTH_LIST_ACL, 3010, TO_BROKER)                                                              \
+    X(DELETE_TOPIC_IN_BROKER_LIST, 5002, TO_BROKER)                                                \
+    X(DELETE_SUBSCRIPTION_GROUP_LIST, 5003, TO_BROKER)                                             \
     X(POP_MESSAGE, 200050, TO_BROKER)                                                              \
     X(ACK_MESSAGE, 200051, TO_BROKER)                                                              \
     X(PEEK_MESSAGE, 200052, TO_BROKER)                                                             \

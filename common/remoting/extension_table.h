@@ -18,7 +18,8 @@
         "Returns the replica's `status` object of `raftmq cluster status -o json`. With "          \
         "`hash=true` it reads the whole state and adds `stateHash`, which is zero if the store"    \
         " cannot be read. With `applications=true` it returns only `observations` of "             \
-        "applications' mistakes. With the index of an `entry`, the fields `entryEnd` and "         \
+        "applications' mistakes, and with `lastingMs=0` all its node's rejections among them. " \
+        "With the index of an `entry`, the fields `entryEnd` and "         \
         "`appliedEnd` give the positions at which it and the last applied entry end, or 0")        \
     SERVED(TRANSFER, 7101, LEADER, ACL_UPDATE, CLUSTER, NOTHING, REQ_IN_RECORD, process_transfer,  \
         "`target` (0: the best)",                                                                  \

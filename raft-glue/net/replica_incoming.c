@@ -184,6 +184,8 @@ static void answer_probe(struct incoming *incoming, const struct hello *hello,
 static void log_refusal(const struct incoming *incoming, const struct hello *hello,
                         enum hello_answer verdict)
 {
+    node_stream_count_rejection(&incoming->stream, incoming->peers->options.log, "NOT_A_MEMBER",
+                                hello_answer_text(verdict));
     log_warn(incoming->peers->options.log, "rejected a replica",
              "sender=%" PRIu64 " cluster=%.*s group=%.*s reason=%d", hello->sender,
              SLICE_ARGS(hello->cluster), SLICE_ARGS(hello->group), (int)verdict);
@@ -245,6 +247,8 @@ static bool take_hello(struct incoming *incoming)
     if (status != STATUS_OK) {
         log_warn(incoming->peers->options.log, "closed an unknown peer on the replication port",
                  "%s", "");
+        node_stream_count_rejection(&incoming->stream, incoming->peers->options.log, "NOT_A_NODE",
+                                    "this port serves only replication between nodes");
         incoming_close(incoming);
         return false;
     }

@@ -46,7 +46,8 @@ static uint64_t hash_of(const struct mishap_event *event)
 {
     const uint64_t parts[] = {map_hash(slice_text(event->key)),
                               event->name.size == 0 ? 0 : map_hash(event->name),
-                              event->detail.size == 0 ? 0 : map_hash(event->detail)};
+                              event->detail.size == 0 ? 0 : map_hash(event->detail),
+                              event->label == NULL ? 0 : map_hash(slice_text(event->label))};
     return map_hash(slice_of(parts, sizeof parts));
 }
 
@@ -55,6 +56,16 @@ const struct mishap *mishaps_find(const struct mishaps *mishaps, const struct mi
     uint64_t hash = hash_of(event);
     struct map_node *node = map_find(&mishaps->kinds[event->kind], slice_of(&hash, sizeof hash));
     return node == NULL ? NULL : CONTAINER_OF(node, struct mishap, node);
+}
+
+void mishaps_forget(struct mishaps *mishaps, const struct mishap_event *event)
+{
+    struct map *map = &mishaps->kinds[event->kind];
+    struct mishap *mishap = map->count == 0 ? NULL : (struct mishap *)mishaps_find(mishaps, event);
+    if (mishap != NULL) {
+        map_remove(map, &mishap->node);
+        free(mishap);
+    }
 }
 
 struct mishap *mishaps_note(struct mishaps *mishaps, const struct mishap_event *event,

@@ -15,10 +15,10 @@ struct mishap_event {
     enum observation_kind kind;
     /* The JSON key under which an observation shows `name`, such as "topic"; static. */
     const char *key;
-    struct slice name;      /* Events with the same kind, key, name and detail are one mishap. */
+    struct slice name;      /* Events that differ only in their client are one mishap. */
     const char *detail_key; /* The JSON key for `detail`; static, or NULL. */
     struct slice detail;
-    /* The JSON key for `label`; static, or NULL. A mishap keeps its latest event's label. */
+    /* The JSON key for `label`; static, or NULL. */
     const char *label_key;
     const char *label; /* A static string. */
     struct host client;
@@ -63,6 +63,9 @@ struct mishap *mishaps_note(struct mishaps *mishaps, const struct mishap_event *
 
 /* Returns the mishap to which the event would belong, or NULL. */
 const struct mishap *mishaps_find(const struct mishaps *mishaps, const struct mishap_event *event);
+
+/* Forgets that mishap, if there is one. It costs nothing while there is none of its kind. */
+void mishaps_forget(struct mishaps *mishaps, const struct mishap_event *event);
 
 /* Opens an observation for the mishap, with its `count` and the `clients` seen since `since_ms`.
  * False if the mishap has not happened since then, or the report is full. */

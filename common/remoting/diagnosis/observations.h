@@ -52,6 +52,9 @@
     X(UNFINISHED_LOST, "unfinished-lost")                                                          \
     X(SUBSCRIPTION_UNSERVED, "subscription-unserved")                                              \
     X(SUBSCRIPTIONS_ABANDONED, "subscriptions-abandoned")                                          \
+    X(REQUESTS_REJECTED, "requests-rejected")                                                      \
+    X(NEXT_START_FAILS, "next-start-fails")                                                        \
+    X(COMMITS_MISSING, "commits-missing")                                                          \
     X(CONSUMERS_CRASH, "consumers-crash")                                                          \
     X(CONSUMERS_AWAY, "consumers-away")                                                            \
     X(QUEUE_WAITING, "queue-waiting")                                                              \

@@ -16,7 +16,7 @@ enum { WORD_MAX = 32, TEXT_MAX = 128, NAME_TEXT_MAX = 264, DETAIL_MAX = 3 * NAME
     case number:                                                                                   \
         return "RAFTMQ_" #name;
 
-static const char *name_of(int32_t code)
+const char *audit_request_name(int32_t code)
 {
     switch (code) {
         EXTENSION_TABLE(OWN_NAME, OWN_NAME)
@@ -42,7 +42,7 @@ static void put_head(struct buf *line, struct slice user, struct host from, int3
     put_quoted(line, "user", user, NAME_TEXT_MAX);
     buf_put_text(line, "from=");
     host_format(from, line);
-    buf_printf(line, " request=%s code=%d ", name_of(code), code);
+    buf_printf(line, " request=%s code=%d ", audit_request_name(code), code);
 }
 
 static void finish(const struct log *log, enum log_level level, const char *phrase,

@@ -13,6 +13,9 @@ struct audit_limit {
     uint64_t suppressed;
 };
 
+/* The static name of one of Apache's or raftmq's requests, or else "OTHER". */
+const char *audit_request_name(int32_t code);
+
 /* Logs that an administrative request was admitted, with `detail` and the header fields that name
  * its target, but never the body or the signature. */
 void audit_change(const struct log *log, struct slice user, struct host from,

@@ -1,0 +1,35 @@
+/* The PROXY protocol, versions 1 and 2, by which a load balancer names its client, and the list of
+ * the balancers that may use it. Pure; any thread. */
+#ifndef COMMON_BASE_SECURITY_PROXY_PROTOCOL_H
+#define COMMON_BASE_SECURITY_PROXY_PROTOCOL_H
+
+#include "common/base/cluster/host.h"
+#include "common/base/config.h"
+
+#define TRUSTED_PROXIES_HELP                                                                       \
+    "IPv4 addresses or ranges (10.0.0.0/24) of the load balancers that may send a PROXY header, "  \
+    "separated by semicolons."
+
+enum { PROXY_RANGES_MAX = 64, PROXY_HEADER_MAX = 4096 };
+
+/* A zeroed list is empty. */
+struct proxy_list {
+    size_t count;
+    struct {
+        uint32_t address; /* In host byte order, as is `mask`. */
+        uint32_t mask;
+    } ranges[PROXY_RANGES_MAX];
+};
+
+/* Reads the setting trustedProxies. Errors: STATUS_INVALID_ARGUMENT  logged. */
+WARN_UNUSED enum status proxy_list_read(const struct config *config, struct proxy_list *list);
+bool proxy_list_has(const struct proxy_list *list, struct host peer);
+
+/* Parses the header at the start of a connection's bytes, and sets *size to its length. *client is
+ * left alone if the header names nobody, as for the balancer's own health check. An IPv6 client has
+ * address 0, as it has without a balancer.
+ * Errors: STATUS_NOT_FOUND  the bytes are something else; STATUS_PENDING  more are needed to tell;
+ * STATUS_MALFORMED. */
+WARN_UNUSED enum status proxy_header_parse(struct slice bytes, size_t *size, struct host *client);
+
+#endif
