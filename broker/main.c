@@ -15,8 +15,10 @@
 #include "common/base/buf.h"
 #include "common/base/config.h"
 #include "common/base/decimal.h"
+#include "common/base/file.h"
 #include "common/base/json/log_json.h"
 #include "common/base/process/notify.h"
+#include "common/base/rejections.h"
 #include "common/net/process_limits.h"
 
 #include <getopt.h>
@@ -280,6 +282,24 @@ static void reload(const struct options *options, struct settings *settings, str
     log->level = settings->log_level;
 }
 
+/* Reads the configuration and the files that it names, as the next start would. A configuration
+ * from a pipe cannot be read again. */
+static void check_next_start(const struct options *options, const struct log *log)
+{
+    struct buf error = {0};
+    struct log trial = {.level = LOG_ERROR, .trial = &error};
+    struct settings fresh;
+    if (options->config != NULL && file_is_stream(options->config)) {
+        return;
+    }
+    if (load(options, false, &fresh, &trial)) {
+        settings_close(&fresh);
+        buf_clear(&error);
+    }
+    log_start_check(log, buf_slice(&error));
+    buf_close(&error);
+}
+
 /* Offset message ids hold an IPv4 address, to which tools connect to fetch the message. */
 static void resolve_store_host(struct settings *settings)
 {
@@ -331,6 +351,8 @@ static int serve(const struct options *options, struct settings *settings, struc
            signal_number == SIGHUP) {
         if (signal_number == SIGHUP) {
             reload(options, settings, node, log);
+        } else if (waited_s % start_check_period_s(settings->finding_delay_ms) == 0) {
+            check_next_start(options, log);
         }
         http_service_reload(http);
     }
@@ -392,6 +414,7 @@ int main(int argc, char **argv)
     resolve_store_host(&settings);
     struct node_board *board =
         node_board_new(&settings, http_service_enabled(&settings) || settings.floating.count > 0);
+    log.rejections = node_board_signals(board)->rejections;
     status = serve(&options, &settings, board, &signals, &log);
     node_board_free(board);
     settings_close(&settings);

@@ -127,6 +127,7 @@ struct broker_counters {
     uint64_t ticks;
     uint64_t requests;
     uint64_t requests_refused;
+    uint64_t mishaps;
     uint64_t denials;   /* By access control. */
     uint64_t evictions; /* Channels whose user was revoked. */
     uint64_t messages_in;
@@ -187,6 +188,8 @@ struct broker {
     struct timekeeper timekeeper;
     struct rates rates;
     struct traffic traffic;
+    /* From the host: the route's externalAddress or stableAddress as IPv4; address 0: none. */
+    struct host store_alias;
     struct mishaps mishaps; /* See channel/client_mishaps.h. */
     struct day_totals day_totals;
     struct broker_counters counters;

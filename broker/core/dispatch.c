@@ -6,6 +6,7 @@
 #include "broker/core/channel/command_copy.h"
 #include "broker/core/channel/request_bounds.h"
 #include "broker/core/channel/request_fields.h"
+#include "broker/core/channel/request_rejection.h"
 #include "broker/core/channel/request_table.h"
 #include "broker/core/config/permission.h"
 #include "broker/core/consume/processors.h"
@@ -313,6 +314,28 @@ struct dispatch {
     uint64_t arrived_ms;
 };
 
+/* `mishaps` is their count from before the request. */
+static void reject(struct broker *broker, const struct request *request, enum status status,
+                   uint64_t mishaps)
+{
+    const struct command *command = request->command;
+    const struct slice user = access_named_user(broker, request);
+    if (request->channel != NULL) {
+        client_mishap_rejected(broker, request, status);
+    }
+    struct rejected_request about = {.user = &user,
+                                     .has_finding = broker->counters.mishaps != mishaps};
+    bool sends = request_has_trait(command->code, REQ_SENDS);
+    // "b" is the topic in the compact header of a send.
+    (void)((sends && command_find(command, "b", &about.topic)) ||
+           command_find(command, "topic", &about.topic));
+    (void)(command_find(command, "consumerGroup", &about.group) ||
+           command_find(command, "group", &about.group) ||
+           command_find(command, "groupName", &about.group));
+    const struct reply_to to = reply_about(&request->to, &about);
+    broker_reply_status(broker, &to, status, request->remark);
+}
+
 /* False if it has to wait. */
 static bool serve(struct broker *broker, struct dispatch *dispatch)
 {
@@ -341,6 +364,7 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
     dispatch->speaker_id = request.to.channel_id;
 
     const struct processor *processor = processor_find(command->code);
+    uint64_t mishaps = broker->counters.mishaps;
     enum status status;
     if (request.channel == NULL) {
         status = STATUS_LIMIT;
@@ -367,10 +391,7 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
         }
         broker_reply(broker, &request.to, &request.response);
     } else if (status != STATUS_PENDING) {
-        if (request.channel != NULL) {
-            client_mishap_rejected(broker, &request, status);
-        }
-        broker_reply_status(broker, &request.to, status, request.remark);
+        reject(broker, &request, status, mishaps);
     }
     buf_close(&request.body);
     return !store_missed(broker);

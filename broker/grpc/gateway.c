@@ -14,6 +14,7 @@ static const struct gateway_handlers handlers = {
     .find_method = method_find,
     .run_call = method_run,
     .count_call = method_count,
+    .count_error = method_count_error,
     .detach_call = session_detach,
     .close_connection = sessions_disconnect,
     .check_transaction = recover_orphaned_transaction,

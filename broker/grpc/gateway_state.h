@@ -6,6 +6,7 @@
 #include "common/base/heap.h"
 #include "common/base/map.h"
 #include "common/base/random.h"
+#include "common/base/rejections.h"
 #include "common/remoting/sends/serial.h"
 
 struct call;
@@ -22,6 +23,9 @@ struct gateway_handlers {
     void (*run_call)(struct call *call);
     /* Called once for each call, with its outcome. */
     void (*count_call)(const struct call *call, enum call_result result);
+    /* Called for each error that the gateway itself has found. `reason` is static. */
+    void (*count_error)(const struct call *call, const char *reason, enum rejection_weight weight,
+                        struct slice text);
     /* Called before the call's metadata is freed. It may be called again for the same call. */
     void (*detach_call)(struct call *call);
     /* Called when a connection closes, before its calls are cancelled. */

@@ -22,13 +22,15 @@ struct gateway_ports {
     struct gateway_stats *stats; /* May be NULL. */
     const struct log *log;       /* May be NULL. */
 
-    /* These four functions act on a client connection, identified by the `transport` that was given
+    /* These five functions act on a client connection, identified by the `transport` that was given
      * to http2_open(). */
     void (*write)(void *transport, struct slice bytes);
     size_t (*unwritten)(void *transport);
     void (*admit)(void *transport); /* Called when the client has authenticated. */
     /* Starts closing the connection; the port calls http2_close() later. */
     void (*disconnect)(void *transport);
+    /* Names the client's fault, as static text, before that. May be NULL. */
+    void (*blame)(void *transport, const char *violation);
 
     /* Opens a remoting connection, which reports its events to link_on_request() and
      * link_on_lost(). Returns NULL on failure. */

@@ -11,6 +11,8 @@
 #include "common/base/config.h"
 #include "common/base/min_max.h"
 #include "common/base/process/descriptors.h"
+#include "common/base/rejections.h"
+#include "common/base/security/proxy_protocol.h"
 #include "common/net/conn.h"
 #include "common/net/conn_mishap.h"
 #include "common/net/conn_share.h"
@@ -53,6 +55,7 @@ struct grpc_service {
     struct conn_gate gate;
     struct conn_share share;
     struct conn_pacer pacer;
+    struct proxy_list proxies;
     struct rpc *rpc;
     size_t connection_count;
     size_t remote_count;
@@ -87,6 +90,11 @@ static void port_admit(void *transport)
 static void port_disconnect(void *transport)
 {
     conn_close(transport, STATUS_OK);
+}
+
+static void port_blame(void *transport, const char *violation)
+{
+    conn_blame(transport, violation);
 }
 
 static void on_remote_lost(void *context, struct remote *remote, enum status why)
@@ -254,6 +262,11 @@ static void on_close(struct conn *conn, enum status why)
     }
 }
 
+static void on_peer(struct conn *conn)
+{
+    ((struct connection *)conn_context(conn))->peer = conn_peer(conn);
+}
+
 static void on_pending(struct listener *listener)
 {
     static const struct conn_events events = {.on_close = on_close};
@@ -269,6 +282,9 @@ static void on_pending(struct listener *listener)
         .tls_only = service->tls.only,
         .gate = settings->security.authentication ? &service->gate : NULL,
         .share = &service->share,
+        .port = REJECTED_AT_GRPC,
+        .proxies = &service->proxies,
+        .on_peer = on_peer,
     };
     struct conn *conn;
     if (conn_accept((uv_stream_t *)&listener->tcp, &options, &conn) != STATUS_OK) {
@@ -401,6 +417,7 @@ static void start_gateway(struct grpc_service *service, const struct settings *s
         .unwritten = port_unwritten,
         .admit = port_admit,
         .disconnect = port_disconnect,
+        .blame = port_blame,
         .dial = port_dial,
         .request = port_request,
         .hang_up = port_hang_up,
@@ -462,6 +479,8 @@ enum status grpc_service_start(const struct settings *settings, struct node_boar
     struct grpc_service *service = mem_zalloc(sizeof *service);
     service->board = board;
     log_init(&service->log, stderr, settings->log_level, "grpc");
+    service->log.rejections = node_board_signals(board)->rejections;
+    ASSERT(proxy_list_read(settings->config, &service->proxies) == STATUS_OK);
     ASSERT(uv_loop_init(&service->loop) == 0);
     enum status status = group_tls_open(&service->tls, settings, &service->log);
     if (status == STATUS_OK) {

@@ -31,6 +31,7 @@ struct group_host *group_host_start(const struct group_start *start)
     group_monitor_init(host, start->feed);
     snprintf(name, sizeof name, "%s", group->name.text);
     log_init(&host->log, stderr, settings->log_level, name);
+    host->log.rejections = host->signals->rejections;
     snprintf(host->directory, sizeof host->directory, "%s/%s", settings->store_path.text,
              group->name.text);
     int failed = uv_sem_init(&host->thread.started, 0);

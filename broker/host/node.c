@@ -9,6 +9,7 @@
 #include "common/base/config.h"
 #include "common/base/file.h"
 #include "common/base/process/sandbox.h"
+#include "common/base/security/proxy_protocol.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -146,7 +147,8 @@ enum status node_check(const struct settings *settings, const struct log *log)
     status = status == STATUS_OK ? archive_lanes_open(NULL, NULL, &settings->archive, log, &lanes)
                                  : status;
     archive_lanes_free(lanes);
-    return status;
+    return status == STATUS_OK ? proxy_list_read(settings->config, &(struct proxy_list){0})
+                               : status;
 }
 
 enum status node_check_archive(const struct settings *settings, const struct log *log)

@@ -1,6 +1,7 @@
 #include "broker/host/node_view.h"
 
 #include "broker/host/group_feed.h"
+#include "common/base/rejections.h"
 #include "common/remoting/diagnosis/mishaps.h"
 
 #include <stdatomic.h>
@@ -49,6 +50,7 @@ struct node_board *node_board_new(const struct settings *settings, bool monitore
     board->monitored = monitored;
     board->signals.connections =
         node_connections_new(&settings->floating, &board->signals.floating);
+    board->signals.rejections = rejections_new(clock_system(), settings->finding_delay_ms);
     return board;
 }
 
@@ -56,6 +58,7 @@ void node_board_free(struct node_board *board)
 {
     node_view_release(board->newest);
     node_connections_free(board->signals.connections);
+    rejections_free(board->signals.rejections);
     uv_mutex_destroy(&board->lock);
     free(board);
 }

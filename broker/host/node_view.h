@@ -48,6 +48,7 @@ struct node_signals {
     _Atomic uint64_t https_expiry_ms; /* See http_options.expiry_ms. */
     struct floating_signals floating;
     struct node_connections *connections; /* Owned by the board. */
+    struct rejections *rejections;        /* Owned by the board. */
     struct run_history runs;              /* Set before the groups start. */
 };
 

@@ -15,6 +15,7 @@ static const struct endpoint endpoints[] = {
     {view_commands, "record", ENDPOINT_METADATA, .flags = {"via"}},
     {view_commands, "history", ENDPOINT_METADATA, .flags = {NULL}},
     {doctor_commands, "", ENDPOINT_METADATA, .flags = {NULL}},
+    {rejection_commands, "list", ENDPOINT_METADATA, .flags = {"since", "user", "topic", "group"}},
     {leader_commands, "transfer", ENDPOINT_ACTION, .arguments = {"broker"},
      .flags = {"member", "temporary", "undo"}},
     {node_commands, "drain", ENDPOINT_ACTION, .arguments = {"node"}, .flags = {"undo"}},

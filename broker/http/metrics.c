@@ -573,6 +573,7 @@ void metrics_write(struct readings *readings, struct buf *out)
     prometheus_label_number(&scrape.writer, "member", settings->node_id);
     scrape.node_labels = scrape.writer.labels.size;
     put_gateway(&scrape.writer, &readings->gateway);
+    prometheus_rejections(&scrape.writer, node_board_signals(readings->board)->rejections);
     put_record(&scrape);
     prometheus_process(&scrape.writer, readings->started_ms);
     for (size_t i = 0; i < COUNT(families); i++) {

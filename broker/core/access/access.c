@@ -18,7 +18,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum { AUDIT_DETAIL_MAX = 1024 };
+enum { AUDIT_DETAIL_MAX = 1024, DENIALS_NOTED_MAX = 8 };
 
 struct access {
     struct signer signer;
@@ -328,6 +328,7 @@ struct check {
     struct request *request;
     /* Collects the resources for the audit log; NULL if the request is not audited. */
     struct buf *detail;
+    uint32_t denials;
 };
 
 /* A right to change something includes the reads that a tool needs for that change. */
@@ -373,6 +374,18 @@ static bool is_of_application(const struct channel *channel, unsigned actions)
            (actions != 0 && (actions & ~(unsigned)(ACL_PUB | ACL_SUB)) == 0);
 }
 
+struct slice access_named_user(const struct broker *broker, const struct request *request)
+{
+    struct slice name = {0};
+    if (request->channel != NULL && request->channel->via != NULL) {
+        return name_slice(&request->channel->principal.user);
+    }
+    return command_find(request->command, FIELD_ACCESS_KEY, &name) && name.size > 0 &&
+                   access_find_user(broker, name) != NULL
+               ? name
+               : (struct slice){0};
+}
+
 /* Records rejected credentials for the diagnosis. An unknown user name is not kept, because it may
  * be a secret that was put in the wrong field. */
 static void note_credentials(struct broker *broker, const struct request *request)
@@ -396,12 +409,16 @@ static bool check_resource(struct resource_visitor *visitor, enum resource_type 
     struct need need = need_of(check->broker, visitor->actions, type, name);
     if (!allows(check->broker, &request->channel->principal, request->command->code, need) &&
         !is_implied(check->broker, request, need)) {
-        describe_denial(need, request->remark, sizeof request->remark);
-        if (is_of_application(request->channel, visitor->actions) && type != RESOURCE_CLUSTER) {
-            client_mishap_denied(check->broker, request->channel, need.type == RESOURCE_TOPIC,
-                                 need.name, acl_action_name(need.actions));
+        if (check->denials++ == 0) {
+            describe_denial(need, request->remark, sizeof request->remark);
         }
-        return false;
+        if (!is_of_application(request->channel, visitor->actions) || type == RESOURCE_CLUSTER) {
+            return false;
+        }
+        client_mishap_denied(check->broker, request->channel, need.type == RESOURCE_TOPIC,
+                             need.name, acl_action_name(need.actions));
+        // The visit goes on, so that an operator learns of all missing rights at once.
+        return check->denials < DENIALS_NOTED_MAX;
     }
     if (check->detail != NULL && type != RESOURCE_CLUSTER &&
         check->detail->size < AUDIT_DETAIL_MAX) {
@@ -415,7 +432,7 @@ static bool check_resource(struct resource_visitor *visitor, enum resource_type 
 static enum status check_client(struct broker *broker, struct request *request, unsigned actions,
                                 enum resource_rule rule, struct buf *detail)
 {
-    struct check check = {{check_resource, actions}, broker, request, detail};
+    struct check check = {{check_resource, actions}, broker, request, detail, 0};
     if (rule == ON_NODE) {
         return request_fail(request, STATUS_DENIED,
                             REMARK_DENIED ": this request needs the cluster key");
@@ -429,7 +446,8 @@ static enum status check_client(struct broker *broker, struct request *request, 
     if (status != STATUS_OK || (!enabled && detail == NULL)) {
         return status;
     }
-    if ((actions != 0 && resources_visit(request->command, rule, &check.visitor)) || !enabled) {
+    bool visited = actions != 0 && resources_visit(request->command, rule, &check.visitor);
+    if ((visited && check.denials == 0) || !enabled) {
         return STATUS_OK;
     }
     if (request->remark[0] != '\0') {

@@ -86,4 +86,8 @@ void access_evict_revoked(struct broker *broker);
 /* Append the value of FIELD_FORWARD_USER. */
 void principal_encode(const struct principal *principal, struct buf *out);
 
+/* The user that a request names, even if its signature is wrong. Empty if there is no such user,
+ * since the name may then be a secret in the wrong field. Borrows from the request. */
+struct slice access_named_user(const struct broker *broker, const struct request *request);
+
 #endif

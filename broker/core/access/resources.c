@@ -4,6 +4,7 @@
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/body_heartbeat.h"
+#include "common/remoting/body_list.h"
 #include "common/remoting/body_lock.h"
 #include "common/remoting/body_pop.h"
 #include "common/remoting/body_topic.h"
@@ -120,6 +121,28 @@ static bool visit_group_list(struct resource_visitor *visitor, struct slice text
     bool allowed = group_config_list_decode(text, body, &decoded) == STATUS_OK;
     for (size_t i = 0; allowed && i < decoded.count; i++) {
         allowed = group(visitor, decoded.groups[i].name);
+    }
+    return allowed;
+}
+
+static bool visit_topic_names(struct resource_visitor *visitor, struct slice text,
+                              struct body *body)
+{
+    struct name_list decoded;
+    bool allowed = topic_list_decode(text, body, &decoded) == STATUS_OK;
+    for (size_t i = 0; allowed && i < decoded.count; i++) {
+        allowed = topic(visitor, decoded.names[i]);
+    }
+    return allowed;
+}
+
+static bool visit_group_names(struct resource_visitor *visitor, struct slice text,
+                              struct body *body)
+{
+    struct name_list decoded;
+    bool allowed = group_deletion_decode(text, body, &decoded, &(bool){0}) == STATUS_OK;
+    for (size_t i = 0; allowed && i < decoded.count; i++) {
+        allowed = group(visitor, decoded.names[i]);
     }
     return allowed;
 }
@@ -251,6 +274,10 @@ bool resources_visit(const struct command *command, enum resource_rule rule,
         return visit_body(visitor, command, visit_group_config);
     case ON_GROUP_LIST:
         return visit_body(visitor, command, visit_group_list);
+    case ON_TOPIC_NAMES:
+        return visit_body(visitor, command, visit_topic_names);
+    case ON_GROUP_NAMES:
+        return visit_body(visitor, command, visit_group_names);
     }
     return false;
 }

@@ -46,6 +46,8 @@ enum resource_rule {
     ON_TOPIC_LIST,
     ON_GROUP_CONFIG,
     ON_GROUP_LIST,
+    ON_TOPIC_NAMES,
+    ON_GROUP_NAMES,
 };
 
 static inline bool rule_reads_body(enum resource_rule rule)

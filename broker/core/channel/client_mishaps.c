@@ -10,6 +10,7 @@ struct mishap *client_mishap(struct broker *broker, const struct channel *channe
                              struct mishap_event event)
 {
     event.client = channel->host;
+    broker->counters.mishaps++;
     return mishaps_note(&broker->mishaps, &event, clock_monotonic_ms(broker->ports->clock),
                         broker->settings->finding_delay_ms);
 }

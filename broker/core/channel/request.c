@@ -1,6 +1,7 @@
 #include "broker/core/channel/request.h"
 
 #include "broker/core/broker.h"
+#include "broker/core/channel/request_rejection.h"
 #include "broker/core/channel/response_room.h"
 #include "broker/core/config/settings_addresses.h"
 #include "common/remoting/codes.h"
@@ -56,6 +57,9 @@ void reply_init(struct command *response, const struct reply_to *to, int32_t cod
 
 void broker_reply(struct broker *broker, const struct reply_to *to, struct command *response)
 {
+    if (response->code != RESPONSE_SUCCESS) {
+        request_count_rejection(broker, to, response);
+    }
     if (to->oneway) {
         return;
     }

@@ -18,6 +18,7 @@ struct reply_to {
     bool oneway;
     uint64_t arrived_ms;  /* Monotonic; see replication/late_requests.h. */
     struct serial serial; /* Numbers the one operation that stores the request's messages. */
+    const struct rejected_request *about; /* NULL, except from reply_about(). */
 };
 
 /* Lives on the dispatcher's stack; the command and all it borrows die when the processor returns.

@@ -53,6 +53,9 @@ enum request_trait {
     /* The request is true however late it comes. Of an offset commit, that holds only for a rise.
      */
     REQ_COUNTS_LATE = 1 << 10,
+    /* It produces or consumes. REQUEST_TRAITS() adds this trait if it takes Pub or Sub, and no
+     * right to read. */
+    REQ_OF_APPLICATION = 1 << 11,
 };
 
 /* These two functions look up a request code in the table. For a code that no broker serves, they
@@ -67,6 +70,7 @@ bool request_has_trait(int32_t code, enum request_trait trait);
     ((traits) |                                                                                    \
      (CHANGES_##changes == CHANGES_NOTHING && ((right) & (ACL_GET | ACL_LIST)) != 0                \
           ? REQ_IDEMPOTENT : 0) |                                                                  \
+     (((right) & (ACL_PUB | ACL_SUB)) != 0 && ((right) & ACL_GET) == 0 ? REQ_OF_APPLICATION : 0) | \
      (((traits) & REQ_COUNTS_LATE) == 0 &&                                                         \
       (CHANGES_##changes != CHANGES_NOTHING ||                                                     \
        ((right) != ACL_ALL && ((right) & (ACL_CREATE | ACL_UPDATE | ACL_DELETE)) != 0))            \
@@ -126,6 +130,14 @@ bool request_has_trait(int32_t code, enum request_trait trait);
         process_delete_group)                                                                      \
     SERVED(GET_CONSUME_STATS, LEADER, ACL_GET, CONSUME_STATS, NOTHING, 0, process_consume_stats)   \
     SERVED(DELETE_TOPIC_IN_BROKER, LEADER, ACL_DELETE, TOPIC, METADATA, 0, process_delete_topic)   \
+    SERVED(DELETE_TOPIC_IN_BROKER_LIST, LEADER, ACL_DELETE, TOPIC_NAMES, METADATA, 0,              \
+        process_delete_topics)                                                                     \
+    SERVED(DELETE_SUBSCRIPTION_GROUP_LIST, HERE, ACL_DELETE, GROUP_NAMES, METADATA, 0,             \
+        process_delete_groups)                                                                     \
+    SERVED(QUERY_TOPICS_BY_CONSUMER, LEADER, ACL_GET, GROUP_FIELD, NOTHING, 0,                     \
+        process_group_topic_names)                                                                 \
+    SERVED(QUERY_SUBSCRIPTION_BY_CONSUMER, LEADER, ACL_GET, RESET, NOTHING, 0,                     \
+        process_group_subscription)                                                                \
     SERVED(INVOKE_BROKER_TO_RESET_OFFSET, LEADER, ACL_UPDATE, RESET, MESSAGES, 0,                  \
         process_reset_offset)                                                                      \
     SERVED(UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, HERE, ACL_CREATE, GROUP_LIST, METADATA, 0,    \

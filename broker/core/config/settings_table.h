@@ -18,6 +18,8 @@
 #ifndef BROKER_CORE_CONFIG_SETTINGS_TABLE_H
 #define BROKER_CORE_CONFIG_SETTINGS_TABLE_H
 
+#include "common/base/security/proxy_protocol.h"
+
 #define SETTINGS_IGNORE(...)
 
 // clang-format off
@@ -49,6 +51,7 @@
     KEY("stableAddress", CONFIG_TEXT, "", 0, 0,                                                    \
         "HOST[:PORT] of a load balancer in front of all nodes. Routes show it in place of the "    \
         "leader.")                                                                                 \
+    KEY("trustedProxies", CONFIG_TEXT, "", 0, 0, TRUSTED_PROXIES_HELP) \
     KEY("floatingAddresses", CONFIG_TEXT, "", 0, 0,                                                \
         "IPv4 addresses that keepalived moves between the hosts: one ADDRESS for all broker "      \
         "groups, or GROUP@ADDRESS for each, separated by semicolons.")                             \

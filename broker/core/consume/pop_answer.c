@@ -241,7 +241,8 @@ static void put_messages(struct broker *broker, struct pop_reading *reading, con
         }
         if (message->repeats > 0 && message->last_pop_ms != POP_RELEASED && reading->pop_ms > 0) {
             outcomes_on_popped_again(broker, name_slice(&reading->group),
-                                     name_slice(&reading->topic), message->last_pop_ms);
+                                     name_slice(&reading->topic), message->last_pop_ms,
+                                     message->repeats);
         }
         if (message->repeats > 0) {
             put_repeated(bytes, message, body);

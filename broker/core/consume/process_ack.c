@@ -3,6 +3,7 @@
  * Taken by any replica: they are operations on a delivery, and apply knows whether that is still
  * the last one of its message. Source: AckMessageProcessor, ChangeInvisibleTimeProcessor. */
 #include "broker/core/broker.h"
+#include "broker/core/channel/request_rejection.h"
 #include "broker/core/config/dev_faults.h"
 #include "broker/core/consume/pop_look.h"
 #include "broker/core/consume/pop_release.h"
@@ -87,6 +88,14 @@ static enum status status_of(const struct operation_result *result)
     return result->status == STATUS_NOT_FOUND ? STATUS_DELIVERY_OVER : result->status;
 }
 
+static void reply_over(struct broker *broker, const struct waiter *waiter, struct slice group,
+                       struct slice topic)
+{
+    const struct rejected_request about = {.topic = topic, .group = group};
+    const struct reply_to to = reply_about(&waiter->to, &about);
+    broker_reply_status(broker, &to, STATUS_DELIVERY_OVER, NULL);
+}
+
 /* Under `raftmq dev --faults`, the acknowledgement of a first delivery may be lost. One whose row
  * is not in memory passes, since part of its batch may have been proposed. */
 static bool is_dropped(struct broker *broker, struct slice group, struct slice topic,
@@ -109,6 +118,10 @@ static bool is_dropped(struct broker *broker, struct slice group, struct slice t
 static void on_acked(struct broker *broker, const struct waiter *waiter,
                      const struct operation *operation, const struct operation_result *result)
 {
+    if (result->status == STATUS_NOT_FOUND && operation != NULL) {
+        reply_over(broker, waiter, operation->ack.group, operation->ack.topic);
+        return;
+    }
     const struct operation_result outcome = {.status = status_of(result)};
     reply_with_status(broker, waiter, operation, &outcome);
 }
@@ -247,9 +260,15 @@ enum status process_batch_ack(struct broker *broker, struct request *request)
 /* --- CHANGE_MESSAGE_INVISIBLETIME --------------------------------------------------------- */
 
 static void reply_changed(struct broker *broker, const struct waiter *waiter,
-                          const struct operation_result *result, int32_t revive_queue)
+                          const struct operation *operation, const struct operation_result *result,
+                          int32_t revive_queue)
 {
     enum { NUMBERS_SIZE = 3 * 24 };
+    if (result->status == STATUS_NOT_FOUND && operation != NULL &&
+        operation->type == OPERATION_INVISIBLE) {
+        reply_over(broker, waiter, operation->invisible.group, operation->invisible.topic);
+        return;
+    }
     if (result->status != STATUS_OK) {
         broker_reply_status(broker, &waiter->to, status_of(result), NULL);
         return;
@@ -268,16 +287,14 @@ static void reply_changed(struct broker *broker, const struct waiter *waiter,
 static void on_changed(struct broker *broker, const struct waiter *waiter,
                        const struct operation *operation, const struct operation_result *result)
 {
-    (void)operation;
-    reply_changed(broker, waiter, result, 0);
+    reply_changed(broker, waiter, operation, result, 0);
 }
 
 static void on_ordered_changed(struct broker *broker, const struct waiter *waiter,
                                const struct operation *operation,
                                const struct operation_result *result)
 {
-    (void)operation;
-    reply_changed(broker, waiter, result, POP_REVIVE_QUEUE_ORDERED);
+    reply_changed(broker, waiter, operation, result, POP_REVIVE_QUEUE_ORDERED);
 }
 
 static enum status release_undelivered(struct broker *broker, const struct request *request,

@@ -6,6 +6,7 @@
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/pull_look.h"
 #include "broker/core/consume/reset_notes.h"
+#include "broker/core/consume/store_host.h"
 #include "broker/core/consume/suggestion.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/sieve.h"
@@ -257,6 +258,10 @@ static void send_messages(struct broker *broker, const struct pull *pull,
 {
     broker->counters.messages_out += found->count;
     broker->counters.bytes_out += messages.size;
+    struct buf readdressed = {0};
+    if (store_host_replace(broker, &pull->to, messages, &readdressed)) {
+        messages = buf_slice(&readdressed);
+    }
     struct buf repeated = {0};
     if (broker->settings->dev_faults.percent > 0) {
         dev_fault_repeat(&broker->settings->dev_faults, broker->log, name_slice(&pull->group),
@@ -264,6 +269,7 @@ static void send_messages(struct broker *broker, const struct pull *pull,
     }
     send_answer(broker, pull, found, repeated.size > 0 ? buf_slice(&repeated) : messages);
     buf_close(&repeated);
+    buf_close(&readdressed);
 }
 
 /* What is there cannot be read here. */

@@ -4,6 +4,7 @@
 #include "broker/core/manage/processors.h"
 #include "broker/core/observe/observe_service.h"
 #include "broker/core/read/read_service.h"
+#include "common/remoting/diagnosis/rejection_report.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -88,8 +89,10 @@ enum status process_status(struct broker *broker, struct request *request)
     bool applications = false;
     enum status status = command_bool(request->command, FIELD_APPLICATIONS, &applications);
     if (status == STATUS_OK && applications) {
-        observe_report(broker, &request->body);
-        return STATUS_OK;
+        int64_t lasting_ms = (int64_t)broker->settings->finding_delay_ms;
+        status = command_i64(request->command, FIELD_LASTING, false, &lasting_ms);
+        observe_report_lasting(broker, (uint64_t)lasting_ms, &request->body);
+        return status;
     }
     if (status == STATUS_OK) {
         status = command_bool(request->command, "hash", &hash);

@@ -7,8 +7,10 @@
 #include "broker/core/metadata/processors.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/replication/relay.h"
+#include "broker/core/replication/several.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/attributes/group_attributes.h"
+#include "common/remoting/body_list.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
@@ -133,6 +135,45 @@ enum status process_delete_group(struct broker *broker, struct request *request)
     const struct waiter waiter = {.done = reply_deleted, .to = request->to};
     proposer_add(&broker->proposer, &waiter);
     return STATUS_PENDING;
+}
+
+static void propose_deletions(struct broker *broker, const struct request *request,
+                              const struct name_list *groups, bool clean_offsets)
+{
+    struct several *several = mem_alloc(sizeof *several);
+    struct buf *entry;
+    enum status status = STATUS_OK;
+    several_begin(several, &request->to, several_answer);
+    for (size_t i = 0; i < groups->count &&
+                       (status = proposer_begin(&broker->proposer, 512, &entry)) == STATUS_OK;
+         i++) {
+        entry_put_group_delete(entry,
+                               &(struct operation_group_delete){.name = groups->names[i],
+                                                                .clean_offsets = clean_offsets});
+        const struct waiter waiter = several_deletion_waiter(several);
+        proposer_add(&broker->proposer, &waiter);
+    }
+    several_proposed(broker, several, status);
+}
+
+enum status process_delete_groups(struct broker *broker, struct request *request)
+{
+    struct body body = {0};
+    struct name_list groups;
+    bool clean_offsets;
+    bool valid = group_deletion_decode(request->command->body, &body, &groups, &clean_offsets) ==
+                     STATUS_OK &&
+                 groups.count > 0;
+    for (size_t i = 0; valid && i < groups.count; i++) {
+        valid = groups.names[i].size <= GROUP_NAME_MAX;
+    }
+    if (valid) {
+        propose_deletions(broker, request, &groups, clean_offsets);
+    }
+    body_close(&body);
+    return valid ? STATUS_PENDING
+                 : request_fail(request, STATUS_INVALID_ARGUMENT,
+                                "groupNameList must have names of 1 to %d bytes", GROUP_NAME_MAX);
 }
 
 enum status process_get_group(struct broker *broker, struct request *request)

@@ -22,6 +22,7 @@
 #include "broker/machine/state/feature.h"
 #include "common/base/settings/config_syntax.h"
 #include "common/base/settings/config_value.h"
+#include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/body_list.h"
 #include "common/remoting/extension.h"
@@ -402,20 +403,67 @@ enum status process_put_topics(struct broker *broker, struct request *request)
     return status;
 }
 
-enum status process_delete_topic(struct broker *broker, struct request *request)
+static enum status check_deletable(struct broker *broker, struct request *request,
+                                   struct slice name)
 {
-    struct slice name;
-    struct buf *entry;
-    enum status status = command_text(request->command, "topic", TOPIC_NAME_DERIVED_MAX, &name);
-    if (status != STATUS_OK) {
-        return status;
-    }
     if (!topic_name_valid(name)) {
         return request_fail(request, STATUS_TOPIC_INVALID, "that is no name of a topic");
     }
     if (is_reserved(broker, name)) {
         return request_fail(request, STATUS_TOPIC_INVALID, "%.*s is a system topic",
                             SLICE_ARGS(name));
+    }
+    return STATUS_OK;
+}
+
+static void propose_deletions(struct broker *broker, const struct request *request,
+                              const struct name_list *topics)
+{
+    struct several *several = mem_alloc(sizeof *several);
+    struct buf *entry;
+    enum status status = STATUS_OK;
+    several_begin(several, &request->to, on_all_put);
+    for (size_t i = 0; i < topics->count &&
+                       (status = proposer_begin(&broker->proposer, 256, &entry)) == STATUS_OK;
+         i++) {
+        entry_put_topic_delete(entry, topics->names[i]);
+        const struct waiter waiter = several_deletion_waiter(several);
+        const struct waiter noted = topic_change_waiter(broker, topics->names[i], &waiter);
+        proposer_add(&broker->proposer, &noted);
+    }
+    several_proposed(broker, several, status);
+}
+
+enum status process_delete_topics(struct broker *broker, struct request *request)
+{
+    struct body body = {0};
+    struct name_list topics;
+    enum status status = topic_list_decode(request->command->body, &body, &topics);
+    if (status != STATUS_OK || topics.count == 0) {
+        status = request_fail(request, STATUS_INVALID_ARGUMENT, "topicList must name a topic");
+    }
+    for (size_t i = 0; status == STATUS_OK && i < topics.count; i++) {
+        status = lmq_topic_parse(topics.names[i], &(struct slice){0}, &(struct slice){0})
+                     ? request_fail(request, STATUS_NOT_SUPPORTED,
+                                    "a lite topic or an LMQ must be deleted by itself")
+                     : check_deletable(broker, request, topics.names[i]);
+    }
+    if (status == STATUS_OK) {
+        propose_deletions(broker, request, &topics);
+        status = STATUS_PENDING;
+    }
+    body_close(&body);
+    return status;
+}
+
+enum status process_delete_topic(struct broker *broker, struct request *request)
+{
+    struct slice name;
+    struct buf *entry;
+    enum status status = command_text(request->command, "topic", TOPIC_NAME_DERIVED_MAX, &name);
+    status = status == STATUS_OK ? check_deletable(broker, request, name) : status;
+    if (status != STATUS_OK) {
+        return status;
     }
     status = proposer_begin(&broker->proposer, 256, &entry);
     if (status == STATUS_REHEARSED && machine_topic_find(broker->machine, name) != NULL) {

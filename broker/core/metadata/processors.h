@@ -9,6 +9,7 @@
 enum status process_put_topic(struct broker *broker, struct request *request);
 enum status process_put_topics(struct broker *broker, struct request *request);
 enum status process_delete_topic(struct broker *broker, struct request *request);
+enum status process_delete_topics(struct broker *broker, struct request *request);
 enum status process_get_topic(struct broker *broker, struct request *request);
 enum status process_all_topics(struct broker *broker, struct request *request);
 enum status process_system_topics(struct broker *broker, struct request *request);
@@ -22,6 +23,7 @@ enum { GROUP_PUT_SIZE_MAX = 1536 };
 void group_config_put(struct buf *entry, const struct group_config *config);
 enum status process_put_group(struct broker *broker, struct request *request);
 enum status process_delete_group(struct broker *broker, struct request *request);
+enum status process_delete_groups(struct broker *broker, struct request *request);
 enum status process_get_group(struct broker *broker, struct request *request);
 enum status process_all_groups(struct broker *broker, struct request *request);
 

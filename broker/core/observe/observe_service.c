@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/observe/progress_watch.h"
+#include "common/remoting/diagnosis/rejection_report.h"
 
 /* Whether this replica judges consumers. It does not in a mirror, from which nobody can consume, or
  * while the log is full, when nobody can commit an offset. */
@@ -32,12 +33,31 @@ static void on_tick(struct broker *broker)
 const struct service observe_service = {on_open,         NULL, NULL, on_tick,        NULL,
                                         forget_progress, NULL, NULL, forget_progress};
 
-void observe_report(struct broker *broker, struct buf *out)
+static bool shows_rejection(const void *context, const struct rejection *rejection)
 {
-    observe_report_within(broker, NULL, out);
+    const struct survey *survey = context;
+    return rejection->topic.size + rejection->group.size > 0 &&
+           (rejection->topic.size == 0 || survey_shows(survey, "topic", rejection->topic)) &&
+           (rejection->group.size == 0 || survey_shows(survey, "group", rejection->group)) &&
+           (rejection->user.size == 0 || survey_shows(survey, "user", rejection->user));
 }
 
-void observe_report_within(struct broker *broker, const struct survey_scope *scope, struct buf *out)
+static void survey_rejections(struct survey *survey, uint64_t lasting_ms)
+{
+    const struct broker *broker = survey->broker;
+    char server[32];
+    snprintf(server, sizeof server, "node %llu", (unsigned long long)broker->settings->node_id);
+    const struct rejection_query query = {.clock = broker->ports->clock,
+                                          .lasting_ms = lasting_ms,
+                                          .server = server,
+                                          .shows = survey->scope == NULL ? NULL : shows_rejection,
+                                          .context = survey};
+    rejections_report(broker->log == NULL ? NULL : broker->log->rejections, &query,
+                      &survey->report);
+}
+
+static void report(struct broker *broker, const struct survey_scope *scope, uint64_t lasting_ms,
+                   struct buf *out)
 {
     static void (*const parts[])(struct survey *) = {
         survey_mistyped_topics, survey_consumers,        survey_progress,   survey_dead_letters,
@@ -59,9 +79,26 @@ void observe_report_within(struct broker *broker, const struct survey_scope *sco
         }
         partial |= survey.steps > SURVEY_STEPS_MAX;
     }
+    survey_rejections(&survey, lasting_ms);
     observations_end(&survey.report);
+    json_member_bool(&survey.report.json, MEMBER_COUNTS_REJECTIONS, true);
     json_member_bool(&survey.report.json, "leads", is_watching(broker));
     json_member_bool(&survey.report.json, "partial", partial);
     json_member_int(&survey.report.json, "delayMs", (int64_t)survey.delay_ms);
     json_end(&survey.report.json, '}');
+}
+
+void observe_report(struct broker *broker, struct buf *out)
+{
+    report(broker, NULL, broker->settings->finding_delay_ms, out);
+}
+
+void observe_report_lasting(struct broker *broker, uint64_t lasting_ms, struct buf *out)
+{
+    report(broker, NULL, lasting_ms, out);
+}
+
+void observe_report_within(struct broker *broker, const struct survey_scope *scope, struct buf *out)
+{
+    report(broker, scope, broker->settings->finding_delay_ms, out);
 }

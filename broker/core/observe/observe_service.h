@@ -13,6 +13,8 @@ extern const struct service observe_service;
 /* Appends a report (common/remoting/diagnosis/observations.h). Its member `leads` says whether it
  * covers the whole broker group. Changes nothing, and must run within store_attempt(). */
 void observe_report(struct broker *broker, struct buf *out);
+/* The same with the rejections that have lasted so long, as FIELD_LASTING asks. */
+void observe_report_lasting(struct broker *broker, uint64_t lasting_ms, struct buf *out);
 /* The same within a scope (survey.h), which may be NULL. */
 struct survey_scope;
 void observe_report_within(struct broker *broker, const struct survey_scope *scope,

@@ -266,6 +266,7 @@ static void survey_failures(struct survey *survey, const struct members *members
         observation_put_list(&survey->report, "topics", topic);
         json_member_int(&survey->report.json, "count", (int64_t)failed);
         json_member_int(&survey->report.json, "finished", (int64_t)finished);
+        json_member_int(&survey->report.json, "failedAgain", (int64_t)minute.failed_again);
         survey_put_members(survey, members->group);
         observation_end(&survey->report);
     }

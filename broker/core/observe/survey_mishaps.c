@@ -26,7 +26,11 @@ static bool is_reported(const struct broker *broker, const struct mishap *mishap
         mishap->event.kind == OBSERVED_CONSUMERS_CRASH) {
         return churn_is_excessive(mishap);
     }
-    return mishap->event.kind != OBSERVED_TOPIC_MISTYPED;
+    if (mishap->event.kind == OBSERVED_COMMITS_MISSING) { // A crash leaves only one burst of them.
+        return mishap->last_ms - mishap->first_ms >= broker->settings->finding_delay_ms;
+    }
+    return mishap->event.kind != OBSERVED_TOPIC_MISTYPED &&
+           mishap->event.kind != OBSERVED_PRODUCERS_OFFLINE;
 }
 
 /* For how long a kind of mishap is reported. A position beyond the end is not repeated, and may be

@@ -1,6 +1,7 @@
 /* Reports the mistakes of transactional producers, such as transactions that stay undecided, expire
  * or are contradicted. */
 #include "broker/core/broker.h"
+#include "broker/core/observe/progress_watch.h"
 #include "broker/core/observe/survey.h"
 #include "broker/core/txn/txn_service.h"
 #include "broker/machine/transactions/transaction_states.h"
@@ -87,6 +88,30 @@ static uint32_t take_samples(struct survey *survey, const struct producer_group 
     return count;
 }
 
+/* A correct checker says "unknown" for as long as its local transaction runs. */
+static bool is_overdue(const struct survey *survey, const struct transaction *half)
+{
+    const struct broker *broker = survey->broker;
+    return 2 * (uint64_t)half->attempts > live_transaction_check_max(&broker->live) ||
+           half->stored_ms + LISTENER_DELAYS * survey->delay_ms <= broker_now_ms(broker);
+}
+
+static void put_pending(struct survey *survey, enum observation_kind kind,
+                        const struct transaction *half)
+{
+    const struct producer_group *group = half->group;
+    if (!begin(survey, kind, group->node.key, name_slice(&half->topic->name),
+               group->pending_count)) {
+        return;
+    }
+    if (kind == OBSERVED_TRANSACTIONS_UNDECIDED) {
+        json_member_bool(&survey->report.json, "tentative", !is_overdue(survey, half));
+    } else if (respondents_send_unregistered(survey->broker, half)) {
+        json_member_text(&survey->report.json, "sends", slice_text(""));
+    }
+    observation_end(&survey->report);
+}
+
 static void survey_pending(struct survey *survey, const struct producer_group *group)
 {
     const struct broker *broker = survey->broker;
@@ -95,17 +120,22 @@ static void survey_pending(struct survey *survey, const struct producer_group *g
     size_t cost = group->schedules.count + (producers == NULL ? 1 : producers->member_count);
     uint32_t count =
         survey_spend(survey, SAMPLES_MAX * cost) ? take_samples(survey, group, samples) : 0;
+    const struct transaction *early = NULL;
     for (uint32_t i = 0; i < count; i++) {
         const struct transaction *half = samples[i];
         bool old = half->stored_ms + survey->delay_ms <= broker_now_ms(broker);
         enum observation_kind kind = old && half->topic != NULL && half->claim == CLAIM_NONE
                                          ? diagnose(survey, half)
                                          : OBSERVATION_KINDS;
-        if (kind != OBSERVATION_KINDS) {
-            put(survey, kind, group->node.key, name_slice(&half->topic->name),
-                group->pending_count);
+        if (kind == OBSERVED_TRANSACTIONS_UNDECIDED && !is_overdue(survey, half)) {
+            early = half;
+        } else if (kind != OBSERVATION_KINDS) {
+            put_pending(survey, kind, half);
             return;
         }
+    }
+    if (early != NULL) {
+        put_pending(survey, OBSERVED_TRANSACTIONS_UNDECIDED, early);
     }
 }
 

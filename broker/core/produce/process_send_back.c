@@ -179,7 +179,8 @@ static enum status put_back(struct broker *broker, const struct send_back *back,
     (void)properties_find(message.properties, PROPERTY_RETRY_TOPIC, &origin);
     status = append(broker, back, &returned);
     if (status == STATUS_PENDING) {
-        outcomes_on_sent_back(broker, name_slice(&back->group), message.topic, origin);
+        outcomes_on_sent_back(broker, name_slice(&back->group), message.topic, origin,
+                              (int64_t)message.reconsume_times + 1, returned.delay.delay.ms);
     }
     return status;
 }

@@ -2,6 +2,7 @@
 
 #include "broker/core/access/access.h"
 #include "broker/core/broker.h"
+#include "broker/core/channel/request_rejection.h"
 #include "broker/core/channel/request_table.h"
 #include "broker/core/channel/response_room.h"
 #include "broker/machine/state/feature.h"
@@ -424,7 +425,9 @@ bool relay_on_answer(struct relay *relay, const struct command *answer)
         struct command copy = *answer;
         copy.opaque = relayed->to.opaque;
         copy.serialize_type = (enum serialize_type)relayed->to.serialize_type;
-        broker_reply(relay->broker, &relayed->to, &copy);
+        const struct rejected_request about = {.counted = true};
+        const struct reply_to to = reply_about(&relayed->to, &about);
+        broker_reply(relay->broker, &to, &copy);
         note_stalled(relay, channel_of(relay, relayed));
     }
     relayed_free(relay, relayed);

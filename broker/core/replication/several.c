@@ -47,3 +47,19 @@ void several_answer(struct broker *broker, struct several *several, enum status 
     reply_with_status(broker, &last, NULL, &summary);
     free(several);
 }
+
+static void on_deleted(struct broker *broker, const struct waiter *waiter,
+                       const struct operation *operation, const struct operation_result *result)
+{
+    (void)operation;
+    bool absent = result->status == STATUS_TOPIC_UNKNOWN ||
+                  result->status == STATUS_GROUP_UNKNOWN || result->status == STATUS_NOT_FOUND;
+    several_result(broker, waiter->context, absent ? STATUS_OK : result->status);
+}
+
+struct waiter several_deletion_waiter(struct several *several)
+{
+    struct waiter waiter = several_waiter(several);
+    waiter.done = on_deleted;
+    return waiter;
+}

@@ -23,6 +23,8 @@ void several_begin(struct several *several, const struct reply_to *to, several_d
 
 /* One more operation is about to be proposed: its waiter. */
 struct waiter several_waiter(struct several *several);
+/* The same for a deletion, which also succeeds if its object is gone already. */
+struct waiter several_deletion_waiter(struct several *several);
 /* Within a waiter of one's own: one more is about to be proposed, and one has its result. */
 void several_expect(struct several *several);
 void several_result(struct broker *broker, struct several *several, enum status status);

@@ -17,6 +17,19 @@ static void count(struct broker *broker, enum rate_kind kind, struct slice group
     }
 }
 
+/* A correct listener may put a message off twice. After a long delay, a third failure would come
+ * too late to tell. */
+static void count_failure(struct broker *broker, struct slice group, struct slice topic,
+                          int64_t failures, uint64_t delay_ms)
+{
+    enum { PUT_OFF_MAX = 2, PUT_OFF_MAX_MS = 120 * 1000 };
+    uint8_t key[DELIVERED_KEY_MAX];
+    count(broker, RATE_GROUP_FAILED, group, topic, 1);
+    if (failures > PUT_OFF_MAX || delay_ms > PUT_OFF_MAX_MS) {
+        rates_add(&broker->rates, RATE_GROUP_FAILED_AGAIN, delivered_key(group, topic, key), 1);
+    }
+}
+
 /* A consumer commits or acknowledges what it has sent back, too. */
 static void count_passed(struct broker *broker, struct slice group, const struct topic *topic,
                          uint64_t messages)
@@ -75,18 +88,18 @@ void outcomes_on_acknowledged(void *context, struct slice group, struct slice to
 }
 
 void outcomes_on_sent_back(struct broker *broker, struct slice group, struct slice stored,
-                           struct slice origin)
+                           struct slice origin, int64_t failures, uint64_t delay_ms)
 {
     const struct topic *topic = counted_topic(broker, stored);
     if (topic != NULL) {
         traffic_progress(&broker->traffic, group, &topic->queues[0])->sent_back++;
-        count(broker, RATE_GROUP_FAILED, group,
-              counted_topic(broker, origin) != NULL ? origin : stored, 1);
+        count_failure(broker, group, counted_topic(broker, origin) != NULL ? origin : stored,
+                      failures, delay_ms);
     }
 }
 
 void outcomes_on_popped_again(struct broker *broker, struct slice group, struct slice topic,
-                              uint64_t last_pop_ms)
+                              uint64_t last_pop_ms, int64_t failures)
 {
     struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
     if (members == NULL) {
@@ -96,7 +109,7 @@ void outcomes_on_popped_again(struct broker *broker, struct slice group, struct 
         members->steady_ms = broker_now_ms(broker);
     }
     if (last_pop_ms >= members->steady_ms) {
-        count(broker, RATE_GROUP_FAILED, group, topic, 1);
+        count_failure(broker, group, topic, failures, 0);
     }
 }
 
@@ -107,10 +120,13 @@ struct outcomes outcomes_of(const struct broker *broker, struct slice group, str
     struct rate_view delivered;
     struct rate_view finished;
     struct rate_view failed;
+    struct rate_view again;
     // Each gives zeros if nothing was counted.
     (void)rates_find(&broker->rates, RATE_GROUP_GET_NUMS, key, &delivered);
     (void)rates_find(&broker->rates, RATE_GROUP_FAILED, key, &failed);
+    (void)rates_find(&broker->rates, RATE_GROUP_FAILED_AGAIN, key, &again);
     bool known = rates_find(&broker->rates, RATE_GROUP_FINISHED, key, &finished) ||
                  broker->rates.by_key.count < RATES_MAX;
-    return (struct outcomes){known, delivered.minute, finished.minute, failed.minute};
+    return (struct outcomes){known, delivered.minute, finished.minute, failed.minute,
+                             again.minute.sum};
 }

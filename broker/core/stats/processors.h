@@ -12,6 +12,9 @@ void put_rates(struct broker *broker, struct json_writer *json);
 /* process_all_offsets.c */
 enum status process_all_offsets(struct broker *broker, struct request *request);
 enum status process_delay_offsets(struct broker *broker, struct request *request);
+/* process_group_topics.c */
+enum status process_group_topic_names(struct broker *broker, struct request *request);
+enum status process_group_subscription(struct broker *broker, struct request *request);
 /* process_stats.c */
 enum status process_topic_stats(struct broker *broker, struct request *request);
 enum status process_consume_stats(struct broker *broker, struct request *request);

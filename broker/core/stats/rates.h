@@ -29,6 +29,7 @@ enum rate_kind {
     RATE_TOPIC_GET_NUMS, /* Key: topic */
     RATE_GROUP_FINISHED, /* Key: topic@group */
     RATE_GROUP_FAILED,
+    RATE_GROUP_FAILED_AGAIN, /* See struct outcomes. */
 };
 
 struct rates {

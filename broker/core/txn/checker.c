@@ -463,6 +463,11 @@ const char *checker_reason(const struct checker *checker, const struct transacti
     }
     if (channels_group(&broker->channels, MEMBER_PRODUCER, name_slice(&transaction->group->name)) ==
         NULL) {
+        if (!transaction_is_denied(transaction) &&
+            respondents_send_unregistered(broker, transaction)) {
+            return "parked: producers of its group send, but none has registered for checks; a "
+                   "gRPC producer needs its Telemetry stream";
+        }
         return transaction_is_denied(transaction)
                    ? "parked: its checker said rollback, and no producer of its group is connected "
                      "to confirm it"

@@ -171,6 +171,21 @@ static void report_disagreement(struct broker *broker, const struct last_check *
     }
 }
 
+static struct mishap_event event_about(enum observation_kind kind, struct slice group)
+{
+    return (struct mishap_event){.kind = kind, .key = "producerGroup", .name = group};
+}
+
+/* A gRPC producer, whose group is its topic, cannot say that it leaves a commit to its checker. */
+static void note_commit_by_check(struct broker *broker, const struct last_check *last,
+                                 struct slice group, struct slice topic)
+{
+    const struct channel *client = channels_find(&broker->channels, last->asked.channel_id);
+    if (client != NULL && slice_equals(group, topic)) {
+        client_mishap(broker, client, event_about(OBSERVED_COMMITS_MISSING, group));
+    }
+}
+
 static void on_response(struct broker *broker, const struct operation_end *end)
 {
     struct last_check *last = note_response(broker, end->half_position, end->decision);
@@ -185,6 +200,7 @@ static void on_response(struct broker *broker, const struct operation_end *end)
             report_disagreement(broker, last, group, topic);
         }
         last->denier = (struct check_candidate){0};
+        note_commit_by_check(broker, last, group, topic);
     } else if (!half_senders_include(&broker->txn->senders, last->asked.channel_id, group, topic)) {
         last->denier = last->asked;
     }
@@ -198,7 +214,26 @@ static void on_half_stored(struct broker *broker, struct slice message, uint64_t
                                   be32_get(message.data + MESSAGE_AT_BORN_HOST + 4), NULL};
         half_senders_note(&broker->txn->senders, born, name_slice(&half->group->name),
                           name_slice(&half->topic->name));
+        if (producers_of(broker, half) == NULL) {
+            const struct mishap_event event =
+                event_about(OBSERVED_PRODUCERS_OFFLINE, name_slice(&half->group->name));
+            mishaps_note(&broker->mishaps, &event, clock_monotonic_ms(broker->ports->clock),
+                         broker->settings->finding_delay_ms);
+        }
     }
+}
+
+bool respondents_send_unregistered(const struct broker *broker,
+                                   const struct transaction *transaction)
+{
+    const struct mishap_event event =
+        event_about(OBSERVED_PRODUCERS_OFFLINE, name_slice(&transaction->group->name));
+    const struct mishap *sends = mishaps_find(&broker->mishaps, &event);
+    // One half message alone may be the last of a producer that has gone.
+    return sends != NULL &&
+           sends->last_ms - sends->first_ms >= broker->settings->finding_delay_ms / 2 &&
+           clock_monotonic_ms(broker->ports->clock) - sends->last_ms <
+               broker->settings->finding_delay_ms;
 }
 
 void respondents_on_result(struct broker *broker, const struct operation *operation,
@@ -208,5 +243,9 @@ void respondents_on_result(struct broker *broker, const struct operation *operat
         on_half_stored(broker, operation->half.message, result->message.position);
     } else if (operation->type == OPERATION_END && operation->end.from_check) {
         on_response(broker, &operation->end);
+    } else if (operation->type == OPERATION_END) {
+        const struct mishap_event event =
+            event_about(OBSERVED_COMMITS_MISSING, operation->end.producer_group);
+        mishaps_forget(&broker->mishaps, &event);
     }
 }

@@ -19,6 +19,10 @@ enum { HEARTBEAT_OVERDUE_MS = LIMITS_PICK(33000, 3300) };
 bool respondents_exist(const struct broker *broker, const struct transaction *transaction,
                        struct slice topic);
 
+/* Whether producers of the transaction's group keep sending, although none has registered. */
+bool respondents_send_unregistered(const struct broker *broker,
+                                   const struct transaction *transaction);
+
 /* Chooses the producer for the transaction's next check-back. Returns a zeroed struct if it found
  * none; a later call may find one. Its cost does not depend on the size of the producer group. */
 struct check_candidate respondents_pick(struct broker *broker,

@@ -153,10 +153,12 @@ static Pb__Status *check(struct arena *arena, const Pb__Message *message)
     for (size_t i = 0; i < message->n_user_properties; i++) {
         const Pb__Property *property = message->user_properties[i];
         struct slice name = proto_slice(property->key);
-        if (!is_value(property->key) || !is_value(property->value) || is_reserved(name)) {
-            return proto_status(arena, PB__CODE__ILLEGAL_MESSAGE_PROPERTY_KEY,
-                                "a property is reserved, empty or contains the byte 1 or 2: %s",
-                                (const char *)arena_copy(arena, name).data);
+        if (!is_value(property->key) || (property->value.len > 0 && !is_value(property->value)) ||
+            is_reserved(name)) {
+            return proto_status(
+                arena, PB__CODE__ILLEGAL_MESSAGE_PROPERTY_KEY,
+                "a property is reserved, has no name or contains the byte 1 or 2: %s",
+                (const char *)arena_copy(arena, name).data);
         }
     }
     return check_system(arena, message->system_properties);
@@ -207,6 +209,9 @@ static void put_properties(const Pb__Message *message, struct buf *out)
         }
     }
     for (size_t i = 0; i < message->n_user_properties; i++) {
+        if (message->user_properties[i]->value.len == 0) {
+            continue; // The stored format cannot hold it. Apache RocketMQ leaves it out too.
+        }
         buf_put_slice(out, proto_slice(message->user_properties[i]->key));
         buf_put_u8(out, PROPERTY_NAME_END);
         buf_put_slice(out, proto_slice(message->user_properties[i]->value));

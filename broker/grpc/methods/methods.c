@@ -4,6 +4,7 @@
 #include "broker/grpc/transport/budget.h"
 #include "common/base/utf8.h"
 #include "common/remoting/names.h"
+#include "common/remoting/security/signature.h"
 
 #define SERVICE_PATH "/apache.rocketmq.v2.MessagingService/"
 
@@ -63,6 +64,46 @@ void method_count(const struct call *call, enum call_result result)
         slot->calls[result]++;
         slot->duration_ms += gateway_now(call->gateway) - call->started_ms;
     }
+}
+
+/* The name in a request's field of that name; empty if it has none. */
+static struct slice resource_of(const ProtobufCMessage *request, const char *name)
+{
+    const ProtobufCFieldDescriptor *field =
+        request == NULL
+            ? NULL
+            : protobuf_c_message_descriptor_get_field_by_name(request->descriptor, name);
+    return field == NULL || field->descriptor != &pb__resource__descriptor ||
+                   field->label == PROTOBUF_C_LABEL_REPEATED
+               ? (struct slice){0}
+               : proto_name(
+                     *(Pb__Resource *const *)(const void *)((const char *)request + field->offset));
+}
+
+void method_count_error(const struct call *call, const char *reason, enum rejection_weight weight,
+                        struct slice text)
+{
+    struct rejection rejection = {.port = REJECTED_AT_GRPC,
+                                  .request = call->method == NULL ? "OTHER" : call->method->name,
+                                  .reason = reason,
+                                  // Every SDK sends a client id. A health check or a scan does not.
+                                  .weight = call->client_id.size == 0 ? REJECTION_LISTED : weight,
+                                  .topic = resource_of(call->request, "topic"),
+                                  .group = resource_of(call->request, "group"),
+                                  .text = text,
+                                  .client = call->connection->peer};
+    if (call->method != NULL && call->method->carries_body && call->request != NULL) {
+        const Pb__SendMessageRequest *send = call->request;
+        rejection.topic =
+            send->n_messages == 0 ? rejection.topic : proto_name(send->messages[0]->topic);
+    }
+    struct command signed_as;
+    if (call->session != NULL && call->session->authenticated) {
+        command_init_request(&signed_as, 0, 0);
+        command_add_grpc_credential(&signed_as, call->authorization, call->date_time);
+        command_find(&signed_as, FIELD_ACCESS_KEY, &rejection.user);
+    }
+    log_rejection(call->gateway->ports->log, &rejection);
 }
 
 static void on_authenticated(struct call *call)

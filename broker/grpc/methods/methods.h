@@ -14,6 +14,8 @@ const struct method *method_table(size_t *count);
 void method_run(struct call *call);
 /* Add a call that has ended to the gateway's statistics. */
 void method_count(const struct call *call, enum call_result result);
+void method_count_error(const struct call *call, const char *reason, enum rejection_weight weight,
+                        struct slice text);
 
 /* If the name is invalid, fail the call and return false. */
 bool require_topic(struct call *call, const Pb__Resource *topic);

@@ -8,11 +8,26 @@
 #include "broker/grpc/sessions/session.h"
 #include "broker/grpc/sessions/upstream.h"
 
+/* One after the other, each acknowledgement of a large request would wait for its own commit. */
+enum { BURST_MIN = 4, BURST_MAX = 128 };
+/* More entries with real receipt handles do not fit in a request. */
+enum { ACK_ENTRIES_MAX = 16384, RESULT_SIZE_ABOUT = 256 };
+
+/* An acknowledgement that was sent ahead of its turn. */
+struct early_ack {
+    struct call *call;
+    Pb__Status *status; /* NULL: it must be sent again. */
+    bool maybe_acked;
+};
+
 struct settling {
     struct receipt receipt;
     enum call_path ack_path;
     bool maybe_acked; /* An earlier attempt had an unknown outcome. */
     Pb__AckMessageResponse *acks;
+    struct early_ack *early; /* For each entry; NULL in a small request. */
+    size_t early_end;        /* The entries before this one have been sent. */
+    size_t early_pending;
 };
 
 /* Checks the names, and creates the call's state. Returns NULL if it has failed the call. */
@@ -100,14 +115,63 @@ static void on_acked(struct call *call, const struct command *response)
     }
 }
 
+static void end_early(struct call *call)
+{
+    struct settling *settling = call->work;
+    if (--settling->early_pending == 0) {
+        call_wait(call, NULL, 0, ack_next);
+    }
+}
+
+static void on_early_ack(void *context, enum status status, const struct command *response)
+{
+    struct early_ack *early = context;
+    if (status != STATUS_OK || upstream_unavailable(response)) {
+        early->maybe_acked = status != STATUS_CONNECT_FAILED;
+    } else if (response->code != RESPONSE_SYSTEM_BUSY) {
+        early->status = delivery_status(early->call, response);
+    }
+    end_early(early->call);
+}
+
+static void send_burst(struct call *call)
+{
+    const Pb__AckMessageRequest *request = call->request;
+    struct settling *settling = call->work;
+    settling->early_pending = 1;
+    for (size_t i = 0; i < BURST_MAX && settling->early_end < request->n_entries; i++) {
+        struct early_ack *early = &settling->early[settling->early_end];
+        early->call = call;
+        early->status = take_handle(call, request->entries[settling->early_end++]->receipt_handle);
+        if (early->status == NULL) {
+            struct arena arena = {0};
+            struct draft draft;
+            receipt_draft(&settling->receipt, REQUEST_ACK_MESSAGE, &arena, &draft);
+            settling->early_pending++;
+            upstream_ask_beside(call, settling->receipt.target, &draft, on_early_ack, early);
+            arena_close(&arena);
+        }
+    }
+    end_early(call);
+}
+
 static void ack_next(struct call *call)
 {
     const Pb__AckMessageRequest *request = call->request;
-    const struct settling *settling = call->work;
-    Pb__Status *error =
-        take_handle(call, request->entries[settling->acks->n_entries]->receipt_handle);
-    if (error != NULL) {
-        end_entry(call, error);
+    struct settling *settling = call->work;
+    size_t at = settling->acks->n_entries;
+    Pb__Status *status = NULL;
+    if (settling->early != NULL && at == settling->early_end) {
+        send_burst(call);
+        return;
+    }
+    if (settling->early != NULL) {
+        status = settling->early[at].status;
+        settling->maybe_acked |= settling->early[at].maybe_acked;
+    }
+    status = status != NULL ? status : take_handle(call, request->entries[at]->receipt_handle);
+    if (status != NULL) {
+        end_entry(call, status);
     } else {
         send_ack(call, on_acked);
     }
@@ -116,8 +180,8 @@ static void ack_next(struct call *call)
 void rpc_ack(struct call *call)
 {
     const Pb__AckMessageRequest *request = call->request;
-    if (request->n_entries == 0 || request->n_entries > CALL_ENTRIES_MAX) {
-        CALL_FAIL(call, BAD_REQUEST, "a request must have 1 to %d entries", CALL_ENTRIES_MAX);
+    if (request->n_entries == 0 || request->n_entries > ACK_ENTRIES_MAX) {
+        CALL_FAIL(call, BAD_REQUEST, "a request must have 1 to %d entries", ACK_ENTRIES_MAX);
         return;
     }
     struct settling *settling = begin(call, request->group, request->topic);
@@ -125,6 +189,11 @@ void rpc_ack(struct call *call)
         settling->acks = PROTO_NEW(&call->arena, ack_message_response);
         settling->acks->entries =
             arena_array(&call->arena, request->n_entries, sizeof(Pb__AckMessageResultEntry *));
+        if (request->n_entries >= BURST_MIN) {
+            settling->early =
+                arena_array(&call->arena, request->n_entries, sizeof *settling->early);
+        }
+        call_hold(call, request->n_entries * RESULT_SIZE_ABOUT);
         ack_next(call);
     }
 }

@@ -32,9 +32,18 @@ static int64_t retry_delay_ms(const struct session *session, uint32_t retries)
                          : retry_policy_delay_ms(policy, retries));
 }
 
+/* Up to 1.0.8, the Node.js SDK takes the seconds of a delay for milliseconds. */
+static int64_t delay_scale(struct slice version)
+{
+    bool misreads = version.size == strlen("1.0.8") && slice_starts_with(version, "1.0.") &&
+                    version.data[version.size - 1] <= '8';
+    return misreads ? 1000 : 1;
+}
+
 /* Builds the retry policy in the form that the client's SDK understands. Node.js takes only an
  * exponential policy, and Python only a list of delays. */
-static Pb__RetryPolicy *consumer_policy(struct arena *arena, const struct session *session)
+static Pb__RetryPolicy *consumer_policy(struct arena *arena, const struct session *session,
+                                        struct slice version)
 {
     const struct cached_group *group = &session->group;
     Pb__RetryPolicy *policy = PROTO_NEW(arena, retry_policy);
@@ -42,9 +51,10 @@ static Pb__RetryPolicy *consumer_policy(struct arena *arena, const struct sessio
     policy->max_attempts = unlimited ? INT32_MAX : group->retries_max + 1;
     if (session->language == language_parse(slice_text("NODE_JS"))) {
         bool exact = group->retry_policy.type == RETRY_POLICY_EXPONENTIAL;
-        policy->exponential_backoff = exponential(
-            arena, retry_delay_ms(session, 0), retry_delay_ms(session, RETRY_POLICY_VALUES_MAX - 1),
-            exact ? group->retry_policy.values[RETRY_MULTIPLIER] : 2);
+        policy->exponential_backoff =
+            exponential(arena, delay_scale(version) * retry_delay_ms(session, 0),
+                        delay_scale(version) * retry_delay_ms(session, RETRY_POLICY_VALUES_MAX - 1),
+                        exact ? group->retry_policy.values[RETRY_MULTIPLIER] : 2);
         return policy;
     }
     Pb__CustomizedBackoff *delays = PROTO_NEW(arena, customized_backoff);
@@ -118,7 +128,7 @@ static void configure_consumer(struct call *call)
     subscription->fifo = call->session->group.fifo;
     subscription->receive_batch_size = RECEIVE_BATCH_SIZE;
     subscription->long_polling_timeout = proto_time(&call->arena, LONG_POLL_MS);
-    command->settings->backoff_policy = consumer_policy(&call->arena, call->session);
+    command->settings->backoff_policy = consumer_policy(&call->arena, call->session, call->version);
     reply_settings(call, command->settings);
 }
 

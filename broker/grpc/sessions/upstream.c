@@ -86,6 +86,19 @@ void upstream_ask_by(struct call *call, enum call_path path, struct target *targ
     ask(call, path, target, draft, UINT64_MAX, step);
 }
 
+void upstream_ask_beside(struct call *call, struct target *target, struct draft *draft,
+                         link_cb *done, void *context)
+{
+    uint64_t remaining_ms = call_remaining_ms(call);
+    ASSERT(call->state == CALL_RUNNING);
+    if (remaining_ms == 0) {
+        done(context, STATUS_CONNECT_FAILED, NULL);
+        return;
+    }
+    command_add_grpc_credential(&draft->command, call->authorization, call->date_time);
+    link_request(&session_link(call->session, target)->link, draft, remaining_ms, done, context);
+}
+
 bool upstream_unavailable(const struct command *response)
 {
     return response->code < 0 || response->code == RESPONSE_SERVICE_NOT_AVAILABLE;
@@ -144,6 +157,9 @@ Pb__Status *upstream_status(struct call *call, const struct command *response)
     if (response->code != RESPONSE_SUCCESS) {
         status->code = code_of(response);
         status->message = proto_text(&call->arena, response->remark);
+        // A broker group does not count a lookup that finds nothing.
+        call->error_is_counted = response->code > 0 && response->code != RESPONSE_TOPIC_NOT_EXIST &&
+                                 response->code != RESPONSE_SUBSCRIPTION_GROUP_NOT_EXIST;
     }
     return status;
 }

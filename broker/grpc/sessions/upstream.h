@@ -35,4 +35,9 @@ Pb__Status *upstream_status(struct call *call, const struct command *response);
 void upstream_authorize(struct call *call, const char *actions, const Pb__Resource *topic,
                         const Pb__Resource *group, call_step *then);
 
+/* One of several requests that a call has under way at once. `done` may run before this returns.
+ * The call must stay in CALL_RUNNING until it has run for all of them. */
+void upstream_ask_beside(struct call *call, struct target *target, struct draft *draft,
+                         link_cb *done, void *context);
+
 #endif

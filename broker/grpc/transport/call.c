@@ -55,8 +55,23 @@ static void settle_cargo(struct call *call, enum call_sent sent)
     }
 }
 
+static void count_failure(const struct call *call, enum grpc_status status, const char *message)
+{
+    static const char *const names[] = {[GRPC_DEADLINE_EXCEEDED] = "DEADLINE_EXCEEDED",
+                                        [GRPC_RESOURCE_EXHAUSTED] = "RESOURCE_EXHAUSTED",
+                                        [GRPC_UNIMPLEMENTED] = "UNIMPLEMENTED",
+                                        [GRPC_INTERNAL] = "INTERNAL"};
+    if (status != GRPC_OK && !call_cancelled(call)) {
+        call->gateway->handlers->count_error(call, names[status],
+                                             call->state == CALL_SHED ? REJECTION_OF_STATE
+                                                                      : REJECTION_OF_APPLICATION,
+                                             slice_text(message));
+    }
+}
+
 static void finish(struct call *call, enum grpc_status status, const char *message)
 {
+    count_failure(call, status, message);
     if (call->request != NULL && call->method != NULL && call->method->kind != METHOD_STREAM) {
         call->gateway->running_calls--;
     }
@@ -186,6 +201,9 @@ void call_on_header(struct call *call, struct slice name, struct slice value)
         call->client_id = arena_copy(&call->metadata, value);
     } else if (slice_equals_text(name, "x-mq-language")) {
         call->language = arena_copy(&call->metadata, value);
+    } else if (slice_equals_text(name, "x-mq-client-version") && call->method != NULL &&
+               call->method->kind == METHOD_STREAM) {
+        call->version = arena_copy(&call->metadata, value);
     } else if (slice_equals_text(name, "x-mq-date-time")) {
         call->date_time = arena_copy(&call->metadata, value);
     } else if (slice_equals_text(name, "authorization")) {
@@ -350,6 +368,16 @@ static void note_result(struct call *call, const ProtobufCMessage *message)
     if (status != NULL && status->code != PB__CODE__OK &&
         status->code != PB__CODE__MESSAGE_NOT_FOUND) {
         call->result = status->code / 10000 == 5 ? CALL_RESULT_FAILED : CALL_RESULT_REJECTED;
+        const ProtobufCEnumValue *code =
+            protobuf_c_enum_descriptor_get_value(&pb__code__descriptor, status->code);
+        bool of_state =
+            call->result == CALL_RESULT_FAILED || status->code == PB__CODE__TOO_MANY_REQUESTS;
+        if (!call->error_is_counted) {
+            call->gateway->handlers->count_error(call, code == NULL ? "UNKNOWN" : code->name,
+                                                 of_state ? REJECTION_OF_STATE
+                                                          : REJECTION_OF_APPLICATION,
+                                                 proto_slice(status->message));
+        }
     }
 }
 

@@ -13,7 +13,7 @@
 enum {
     CALLS_SHED_MAX = 64, /* Of a connection. Further calls are rejected at once. */
     CALL_HEADERS_MAX = 16 * 1024,
-    CALL_ENTRIES_MAX = 256 /* The most messages or acknowledgements in one request. */
+    CALL_ENTRIES_MAX = 256 /* The most messages in one request. */
 };
 
 /* Status codes for failures of the gRPC transport. MessagingService's own errors travel in the
@@ -89,6 +89,7 @@ struct call {
     struct arena metadata;
     struct slice client_id;
     struct slice language;
+    struct slice version; /* The SDK's; kept only for a stream. */
     struct slice authorization;
     struct slice date_time;
     struct serial serial; /* The serial that an agent attached to the call, if any. */
@@ -112,6 +113,7 @@ struct call {
     struct call_cargo *cargo;                /* May be NULL. */
     /* The outcome for the statistics, from the last error status that was written. */
     enum call_result result;
+    bool error_is_counted; /* It is a broker group's, and in the account of rejections already. */
     enum grpc_status grpc_status;
     const char *grpc_message;
 

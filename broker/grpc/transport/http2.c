@@ -40,6 +40,9 @@ static void log_violation(const struct connection *connection, const char *reaso
 {
     struct gateway *gateway = connection->gateway;
     char peer[HOST_TEXT_SIZE];
+    if (gateway->ports->blame != NULL) {
+        gateway->ports->blame(connection->transport, reason);
+    }
     if (gateway->ports->log != NULL && gateway_now(gateway) >= gateway->violation_log_ms) {
         gateway->violation_log_ms = gateway_now(gateway) + LOG_PERIOD_MS;
         log_warn(gateway->ports->log, "closing a gRPC connection", "peer=%s reason=\"%s\"",

@@ -1,11 +1,15 @@
 /* Connections of clients, and of replicas that forward. */
 #include "broker/core/channel/request_origin.h"
 #include "broker/core/channel/request_table.h"
+#include "broker/core/config/published_address.h"
 #include "broker/host/group_internal.h"
 #include "common/base/process/descriptors.h"
+#include "common/base/rejections.h"
 #include "common/net/conn_mishap.h"
+#include "common/net/dial.h"
 #include "common/net/listen_socket.h"
 #include "common/net/moving_address.h"
+#include "common/net/resolver.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
@@ -131,7 +135,7 @@ static void on_conn_command(struct conn *conn, const struct command *command, st
     conn_set_trusted(conn, channel->has_cluster_key || channel->member_id != 0);
     conn_set_origin(conn, channel->host.address);
     if (channel->failed_logins != failed_logins) {
-        conn_note_failed_login(conn);
+        conn_note_failed_login(conn, command);
     }
     if (channel->member_id != 0 && !list_linked(&client->of_member)) {
         list_append(&client->host->clients.of_members, &client->of_member);
@@ -156,9 +160,34 @@ void group_clients_note_mishap(struct group_host *host, const struct mishap_even
                  host->settings->finding_delay_ms);
 }
 
+/* A store host is an IPv4 address, and that of a load balancer's name can change. */
+static void follow_alias(struct group_host *host)
+{
+    enum { REFRESH_MS = 30000 };
+    struct broker *broker = &host->broker;
+    if (broker->self == NULL) {
+        return;
+    }
+    const struct route_aliases aliases =
+        published_aliases(&broker->live, broker->group, broker->self->client_host);
+    struct host alias = aliases.external.port != 0 ? aliases.external : aliases.stable;
+    if (alias.name != NULL && !host_is_ipv6(alias)) {
+        struct resolved resolved = {0};
+        if (uv_now(&host->loop) >= host->clients.alias_due_ms) {
+            host->clients.alias_due_ms = uv_now(&host->loop) + REFRESH_MS;
+            resolver_refresh(alias);
+        }
+        (void)resolver_result(alias, NULL, &resolved);
+        bool found = resolved.count > 0 && resolved.addresses[0].any.sa_family == AF_INET;
+        alias.address = found ? ntohl(resolved.addresses[0].v4.sin_addr.s_addr) : 0;
+    }
+    broker->store_alias = (struct host){.address = alias.address, .port = alias.port};
+}
+
 void group_clients_tick(struct group_host *host)
 {
     struct group_clients *clients = &host->clients;
+    follow_alias(host);
     conn_gate_expire(&clients->unplaced, UNPLACED_TIMEOUT_MS);
     if (clients->evictions == host->broker.counters.evictions) {
         return;
@@ -245,6 +274,11 @@ static void on_conn_close(struct conn *conn, enum status why)
     report_closed(host);
 }
 
+static void on_conn_peer(struct conn *conn)
+{
+    ((struct client_conn *)conn_context(conn))->channel->host = conn_peer(conn);
+}
+
 static void on_rejected(uv_handle_t *handle)
 {
     free(handle);
@@ -256,6 +290,12 @@ static void reject(struct group_host *host, struct listener *listener)
     uv_tcp_t *tcp = mem_zalloc(sizeof *tcp);
     uv_tcp_init(&host->loop, tcp);
     uv_accept((uv_stream_t *)&listener->tcp, (uv_stream_t *)tcp);
+    log_rejection(&host->log, &(struct rejection){.port = REJECTED_AT_BROKER,
+                                                  .request = REJECTED_CONNECTION,
+                                                  .reason = "TOO_MANY_CONNECTIONS",
+                                                  .weight = REJECTION_OF_STATE,
+                                                  .text = slice_text("no file descriptor is left"),
+                                                  .client = socket_peer(tcp)});
     uv_close((uv_handle_t *)tcp, on_rejected);
 }
 
@@ -287,6 +327,9 @@ void group_on_pending(struct listener *listener)
         .tls_only = host->tls.only,
         .gate = gate,
         .share = &clients->share,
+        .port = REJECTED_AT_BROKER,
+        .proxies = &clients->proxies,
+        .on_peer = on_conn_peer,
     };
     client->host = host;
     if (conn_accept((uv_stream_t *)&listener->tcp, &options, &conn) != STATUS_OK) {
@@ -298,6 +341,9 @@ void group_on_pending(struct listener *listener)
     count_bytes(client, connection_bytes_of(options.tls != NULL));
     client->channel = broker_channel_open(&host->broker, conn, conn_peer(conn));
     client->conn = conn;
+    if (host->broker.store_alias.address != 0) {
+        client->channel->dialed = conn_dialed_address(conn);
+    }
     if (host->settings->floating.count > 0) {
         conn_end_inherited_pause(conn);
         const struct host own = {.address = conn_dialed_address(conn), .port = listener->port};
@@ -339,6 +385,7 @@ enum status group_clients_open(struct group_host *host)
     list_init(&host->clients.connections);
     list_init(&host->clients.of_members);
     init_places(host);
+    ASSERT(proxy_list_read(host->settings->config, &host->clients.proxies) == STATUS_OK);
     enum status status =
         listener_open(&host->clients.listener, &host->loop, address, group_on_pending, host);
     if (status != STATUS_OK) {

@@ -6,6 +6,7 @@
 
 #include "common/base/heap.h"
 #include "common/base/list.h"
+#include "common/base/security/proxy_protocol.h"
 #include "common/net/conn_share.h"
 #include "common/net/listener.h"
 #include "common/remoting/cluster/floating_list.h"
@@ -39,6 +40,9 @@ struct group_clients {
     struct conn_gate nodes;
     struct client_counts applications;
     struct conn_share share;
+    struct proxy_list proxies;
+    uint64_t
+        alias_due_ms; /* Loop time at which the name of the broker's store_alias is resolved. */
     /* The broker's count of evictions when revoked users' connections were last handled. */
     uint64_t evictions;
     uint64_t rejected; /* The number of connections rejected for lack of file descriptors. */

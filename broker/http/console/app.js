@@ -13,6 +13,7 @@ import { overview } from "./overview.js";
 import { producers } from "./producers.js";
 import { quotas } from "./quotas.js";
 import { reconcile } from "./reconcile.js";
+import { rejections } from "./rejections.js";
 import { loadViewer, viewer } from "./rights.js";
 import { messages } from "./search.js";
 import { settings } from "./settings.js";
@@ -31,6 +32,7 @@ const SECTIONS = new Map([
   ["producers", [producers, producers]],
   ["dead-letters", [deadLetters, deadLettersOfGroup]],
   ["nodes", [nodes, node]],
+  ["rejections", [rejections, rejections]],
   ["users", [users, users]],
   ["quotas", [quotas, quotas]],
   ["settings", [settings, settings]],

@@ -22,7 +22,7 @@ function show(name, value) {
 }
 
 /** A value as one argument of a command. @param {string} word */
-const argument = (word) => !/^(?!-)[\w%.|-]*$/.test(word) ? "NAME" : word.includes("|") ? `'${word}'` : word;
+const argument = (word) => !/^(?!-)[\w%.,@|-]*$/.test(word) ? "NAME" : word.includes("|") ? `'${word}'` : word;
 
 /**
  * As in admin/findings/template.h. One pass, so evidence is never read as a template.

@@ -216,6 +216,10 @@ interface Results {
     heartbeatTime: number;
   }>;
   "group/describe": ConsumerGroup;
+  "rejection/list": Page<{
+    port: string; request: string; reason: string; user?: string; topic?: string; group?: string; error?: string;
+    count: number; lastTime: number; clients: string[];
+  }>;
   "quota/list": Page<Quota>;
   "migrate/status": Page<Mirror>;
   "dlq/list": Page<{ group: string; letters: number; exact: boolean; age: string } & Deadline>;

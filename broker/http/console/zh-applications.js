@@ -100,22 +100,31 @@ export const APPLICATION_FINDINGS = {
     "[在应用中启用 TLS，例如 Java 的 -Dtls.enable=true。{plain}][为它配置由 tls.server.trustCertPath 中的 CA 签发且未过期的证书。{uncertified}]如果启用了访问控制，请为应用配置某个用户的 AccessKey 和 SecretKey。"],
   "access-denied": [
     "[{users} 的 ]{count} 个请求因缺少对[主题 {topic} ][消费者组 {group} ]的 {rights} 权限被拒绝[；客户端：{clients}]",
-    "更正名称，或运行[ `raftmq acl grant --add USER ACTIONS Topic:{topic}`][ `raftmq acl grant --add USER ACTIONS Group:{group}`]，其中 ACTIONS 为 {rights}。"],
+    "更正名称，或运行[ `raftmq acl grant --add {grantee} {actions} Topic:{topic}`][ `raftmq acl grant --add {grantee} {actions} Group:{group}`]。"],
   "trace-denied": [
     "因缺少对主题 {topic} 的 {rights} 权限，[{users} 的]消息轨迹丢失[；客户端：{clients}]",
-    "运行 `raftmq acl grant --add USER Pub Topic:{topic}`，或在应用中关闭消息轨迹。"],
+    "运行 `raftmq acl grant --add {grantee} {actions} Topic:{topic}`，或在应用中关闭消息轨迹。"],
   "reply-denied": [
     "因缺少对主题 {topic} 的 {rights} 权限，[{users} 的]应答被拒绝，对应的请求会超时[；客户端：{clients}]",
-    "运行 `raftmq acl grant --add USER Pub Topic:{topic}`。"],
+    "运行 `raftmq acl grant --add {grantee} {actions} Topic:{topic}`。"],
+  "requests-rejected": [
+    "{servers} 的 {port} 端口持续拒绝[用户 {user} 的][主题 {topic} ][消费者组 {group} ] {request}，原因为 {reason}[：{error}]；自 {firstTime} 起已拒绝 {count} 次[；客户端：{clients}]",
+    "[消费者的处理时间超过了不可见时间，消息因此被再次投递。请调大该时间、在处理期间延长它，或每次少接收一些消息。{overrun}][请将 SDK 的 endpoint 设为某个节点的 grpcServerPort，默认为 8081。{grpcClient}][请为客户端配置 NameServer 的地址，默认端口为 9876。{remotingClient}][请将负载均衡器的地址加入 trustedProxies 并依次重启各服务器，或关闭其 PROXY 协议。{proxied}][alert 表示客户端不接受服务器的证书：请检查证书文件是否包含中间证书，以及客户端信任的 CA。{handshake}][客户端的日志中有同样的错误。{other}]`raftmq rejection list` 列出所有拒绝记录。"],
+  "next-start-fails": [
+    "{servers} 下次启动将会失败：{error}",
+    "请在下次重启之前更正该文件。可用 `raftmq-broker -c FILE --check-config` 检查，`raftmq-nameserver` 也有同样的选项。"],
+  "commits-missing": [
+    "主题 {producerGroup} 的 gRPC 生产者从不自行提交事务，每条消息都要等待回查；回查已提交 {count} 个[；客户端：{clients}]",
+    "本地事务成功后，请调用事务的 commit。"],
   "producer-group-shared": [
     "生产者组 {producerGroup} 对 {topics} 上的 {count} 个事务回查结果不一致：不向该主题发送消息的生产者返回回滚，另一个返回提交[；客户端：{clients}]",
     "为每个服务使用单独的生产者组。如果它们是同一个服务，请让回查逻辑在本地事务可能仍在执行时返回未知。"],
   "producers-offline": [
-    "生产者组 {producerGroup} 有 {count} 个事务未决，{brokers} 没有可回查 {topics} 事务的生产者",
-    "启动该组中向此主题发送消息的生产者。或用 `raftmq txn list -g {producerGroup}` 列出它们，再逐一用 `raftmq txn commit BROKER:POSITION` 或 `raftmq txn rollback BROKER:POSITION` 处理。"],
+    "生产者组 {producerGroup} 有 {count} 个事务未决，[{brokers} 没有可回查 {topics} 事务的生产者{absent}][生产者仍在向 {brokers} 发送消息，但都未注册以接受回查{sends}]",
+    "[gRPC 生产者只通过 Telemetry 流接受回查，Go 和 Python SDK 在该流断开数分钟后才重新打开。请重启生产者，或等待其恢复。{sends}][启动该组中向此主题发送消息的生产者。{absent}]或用 `raftmq txn list -g {producerGroup}` 列出它们，再逐一用 `raftmq txn commit BROKER:POSITION` 或 `raftmq txn rollback BROKER:POSITION` 处理。"],
   "transactions-undecided": [
     "多次回查仍未决定生产者组 {producerGroup} 在 {topics} 上的事务；{count} 个事务未决[；客户端：{clients}]",
-    "`raftmq txn list` 给出每个事务的原因。组内每个生产者都需要回查逻辑，并在事务过期之前返回提交或回滚。"],
+    "[本地事务仍在执行时，这是正常的。{tentative}]`raftmq txn list -g {producerGroup}` 给出每个事务的原因。组内每个生产者都需要回查逻辑，并在事务过期之前返回提交或回滚。"],
   "transactions-expired": [
     "生产者组 {producerGroup} 有 {count} 个事务已过期，Broker 已停止回查[；客户端：{clients}]",
     "用 `raftmq txn list --state expired -g {producerGroup}` 列出它们，再逐一用 `raftmq txn commit BROKER:POSITION` 或 `raftmq txn rollback BROKER:POSITION` 处理。"],

@@ -62,6 +62,9 @@ export const CLUSTER_FINDINGS = {
   "certificate-expired": [
     "{hosts} 的某个 TLS 证书或 CA [按本机时钟{here}]已[于 {expiryTime} ]过期，校验证书的对端无法连接",
     "更换证书及其私钥，或更换 CA。可用 `openssl x509 -enddate -noout -in FILE` 确定是哪一个：检查 tls.* 配置项和 httpTlsCertPath [以及 --tls-trust {here}]指定的文件。无需重启。"],
+  "certificate-untrusted": [
+    "本机无法校验 {addresses} 的 TLS 证书：其签发者既未随证书发送，也不是受信任的 CA",
+    "若证书刚续期，请把中间证书追加到 tls.server.certPath 指定的文件中，无需重启。否则请用 --tls-trust 指定其 CA。"],
   "clock-skew": [
     "节点 {node} 的时钟比[ Broker 组的时间{inGroup}][本机{here}][快 {aheadMs}][慢 {behindMs}]",
     "在所有节点[和本机{here}]上运行 NTP：延时、租约和保留期都以多数节点的时钟为准。"],

@@ -401,6 +401,16 @@ export const TEXTS = {
   "{} degraded": "{0}已降级",
   "{} unreachable from this node": "{0}无法从本节点访问",
   "{} without a leader": "{0}没有 Leader",
+  // Rejections
+  "Rejections": "拒绝记录",
+  "What the servers have rejected since they started. Those that go on are also findings.": "各服务器启动以来拒绝的请求和连接。持续发生的拒绝也会作为诊断结果显示。",
+  "Latest": "最近一次",
+  "Request": "请求",
+  "Topic and consumer group": "主题和消费者组",
+  "Client": "客户端",
+  "No rejections": "没有拒绝记录",
+  "The servers have rejected nothing.": "服务器没有拒绝过任何请求。",
+
   // Quotas
   "1000, 4MiB or unlimited": "1000、4MiB 或 unlimited",
   "Applies to": "适用对象",

@@ -1,0 +1,30 @@
+#include "broker/core/channel/request_rejection.h"
+
+#include "broker/core/broker.h"
+#include "broker/core/channel/request_table.h"
+#include "common/remoting/diagnosis/rejection_report.h"
+#include "common/remoting/names.h"
+
+void request_count_rejection(struct broker *broker, const struct reply_to *to,
+                             const struct command *response)
+{
+    static const struct rejected_request unknown;
+    const struct rejected_request *about = to->about != NULL ? to->about : &unknown;
+    struct rejection rejection = {
+        .port = REJECTED_AT_BROKER, .topic = about->topic, .group = about->group};
+    bool of_application = request_has_trait(to->code, REQ_OF_APPLICATION) &&
+                          !slice_equals_text(about->group, GROUP_TOOLS);
+    if (about->counted || !rejection_of_response(to->code, of_application, response, &rejection)) {
+        return;
+    }
+    const struct channel *channel = channels_find(&broker->channels, to->channel_id);
+    if (channel != NULL) { // The sender of a one-way request may have left.
+        rejection.client = channel->host;
+        rejection.user = about->user != NULL ? *about->user : name_slice(&channel->principal.user);
+    }
+    if (about->has_finding ||
+        (channel != NULL && (channel->has_cluster_key || channel->member_id != 0))) {
+        rejection.weight = REJECTION_LISTED;
+    }
+    log_rejection(broker->log, &rejection);
+}

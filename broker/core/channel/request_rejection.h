@@ -1,0 +1,29 @@
+/* Counts a broker group's error responses in the node's account of rejections. Loop thread only. */
+#ifndef BROKER_CORE_CHANNEL_REQUEST_REJECTION_H
+#define BROKER_CORE_CHANNEL_REQUEST_REJECTION_H
+
+#include "broker/core/channel/request.h"
+
+/* What the caller of broker_reply() knows about a request that has failed. All is borrowed. */
+struct rejected_request {
+    struct slice topic;
+    struct slice group;
+    const struct slice *user; /* NULL: the channel's user. */
+    bool has_finding;         /* It was recorded as a mishap, which the diagnosis reports. */
+    bool counted;             /* The response is the leader's, which has counted it. */
+};
+
+/* Returns a return address for one immediate reply. It borrows `about`. */
+static inline struct reply_to reply_about(const struct reply_to *to,
+                                          const struct rejected_request *about)
+{
+    struct reply_to copy = *to;
+    copy.about = about;
+    return copy;
+}
+
+/* Does nothing if the response is no error. */
+void request_count_rejection(struct broker *broker, const struct reply_to *to,
+                             const struct command *response);
+
+#endif
