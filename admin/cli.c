@@ -90,6 +90,7 @@ static const struct cli_command *const nouns[] = {
     message_resend_commands,
     dlq_commands,
     loss_commands,
+    rejection_commands,
     offset_commands,
     offset_skip_commands,
     config_commands,

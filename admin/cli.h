@@ -174,6 +174,7 @@ extern const struct cli_command message_send_commands[];
 extern const struct cli_command message_commands[];
 extern const struct cli_command dlq_commands[];
 extern const struct cli_command loss_commands[];
+extern const struct cli_command rejection_commands[];
 extern const struct cli_command offset_commands[];
 extern const struct cli_command offset_skip_commands[];
 extern const struct cli_command bench_commands[];

@@ -93,6 +93,7 @@ static const struct {
     {"dlq replay", "billing --topic orders"},
     {"dlq discard", "billing broker-a:0:0"},
     {"dlq purge", "billing --older-than 7d --yes"},
+    {"rejection list", "--since 10m --user shop"},
     {"loss list", "--group billing"},
     {"loss dismiss", "--all --dry-run"},
     {"offset reset", "-g billing -T orders --time '15m ago'"},

@@ -9,7 +9,7 @@ void help_overview(FILE *out)
 {
     static const char *const tasks[][2] = {
         {"Try it on this host", "dev"},
-        {"Find out what is wrong", "doctor, cluster status, support-bundle"},
+        {"Find out what is wrong", "doctor, cluster status, rejection, support-bundle"},
         {"Send and read messages", "message"},
         {"Manage topics", "topic"},
         {"Manage consumers", "group, offset, dlq, loss"},

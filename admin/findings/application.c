@@ -5,6 +5,8 @@
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/diagnosis/observations.h"
+#include "common/remoting/diagnosis/rejection_report.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 
 /* The timeout is short, because it is not known in advance whether a nameserver is up. */
@@ -27,12 +29,21 @@ static json_t *ask(struct cli *cli, const char *address, const struct command *r
     return body;
 }
 
-static json_t *ask_for_report(struct cli *cli, const char *address, int32_t code)
+json_t *application_report(struct cli *cli, const char *address, int32_t code, int64_t lasting_ms)
 {
-    struct command request;
-    command_init_request(&request, code, 1);
-    command_add(&request, FIELD_APPLICATIONS, slice_text("true"));
-    return ask(cli, address, &request, "observations");
+    struct draft request;
+    draft_init_json(&request, code, 1);
+    draft_flag(&request, FIELD_APPLICATIONS, true);
+    if (lasting_ms >= 0) {
+        draft_number(&request, FIELD_LASTING, lasting_ms);
+    }
+    json_t *report = ask(cli, address, &request.command, "observations");
+    if (report != NULL && code == REQUEST_GET_NAMESRV_CONFIG) {
+        json_object_set_new(report, "server",
+                            address == NULL ? json_string("a nameserver")
+                                            : json_sprintf("nameserver %s", address));
+    }
+    return report;
 }
 
 /* Appends the report of each replica that is up. Returns false if any replica is down. */
@@ -44,9 +55,9 @@ static bool ask_replicas(struct cli *cli, const json_t *group, json_t *reports)
     json_array_foreach(json_object_get(group, "replicas"), i, row)
     {
         bool up = json_object_get(row, "status") != NULL;
-        json_t *report =
-            up ? ask_for_report(cli, json_member_word(row, "address"), REQUEST_RAFTMQ_STATUS)
-               : NULL;
+        json_t *report = up ? application_report(cli, json_member_word(row, "address"),
+                                                 REQUEST_RAFTMQ_STATUS, -1)
+                            : NULL;
         if (report != NULL) {
             json_object_set(report, "broker", json_object_get(group, "group"));
             json_array_append_new(reports, report);
@@ -60,9 +71,11 @@ static bool ask_replicas(struct cli *cli, const json_t *group, json_t *reports)
  * nameserver in use is asked. */
 static void ask_nameservers(struct cli *cli, bool all, json_t *reports)
 {
+    json_int_t delay_ms = json_member_number(json_array_get(reports, 0), "delayMs");
     for (size_t i = 0; all ? raftmq_client_nameserver(cli->client, i) != NULL : i == 0; i++) {
         const char *address = all ? raftmq_client_nameserver(cli->client, i) : NULL;
-        json_t *report = ask_for_report(cli, address, REQUEST_GET_NAMESRV_CONFIG);
+        json_t *report = application_report(cli, address, REQUEST_GET_NAMESRV_CONFIG,
+                                            delay_ms > 0 ? delay_ms : -1);
         if (report != NULL) {
             json_array_append_new(reports, report);
         }

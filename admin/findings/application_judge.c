@@ -1,6 +1,7 @@
 #include "admin/findings/application_judge.h"
 
 #include "admin/findings/finding.h"
+#include "admin/findings/rejection_judge.h"
 #include "admin/findings/unfinished_evidence.h"
 #include "admin/format/output.h"
 #include "common/base/min_max.h"
@@ -56,6 +57,7 @@ static const enum finding_code codes[OBSERVATION_KINDS] = {
     SAME(UNFINISHED_LOST),
     SAME(SUBSCRIPTION_UNSERVED),
     SAME(SUBSCRIPTIONS_ABANDONED),
+    SAME(COMMITS_MISSING),
     [OBSERVED_GROUP_MISSING] = FINDING_CONSUMER_GROUP_MISSING,
     [OBSERVED_FEW_QUEUES] = FINDING_CONSUMERS_IDLE,
     [OBSERVED_NO_MATCH] = FINDING_FILTER_MATCHES_NOTHING,
@@ -176,7 +178,8 @@ static void gather(struct judge *judge, const json_t *report)
     {
         enum observation_kind kind = kind_of(json_member_word(observation, "kind"));
         char subject[KEY_SIZE];
-        if (kind == OBSERVATION_KINDS) {
+        if (kind == OBSERVATION_KINDS || kind == OBSERVED_REQUESTS_REJECTED ||
+            kind == OBSERVED_NEXT_START_FAILS) {
             continue;
         }
         if (kind == OBSERVED_TOPIC_MISSING) {
@@ -216,7 +219,7 @@ static json_t *totals_of(enum observation_kind kind, const json_t *observations)
         json_object_foreach(json_array_get(observations, i), key, value)
         {
             bool adds = strcmp(key, "messages") == 0 || strcmp(key, "queueCount") == 0 ||
-                        strcmp(key, "finished") == 0 ||
+                        strcmp(key, "finished") == 0 || strcmp(key, "failedAgain") == 0 ||
                         (strcmp(key, "count") == 0 && kind != OBSERVED_CONSUMERS_CHURN);
             json_int_t known = json_member_number(totals, key);
             json_int_t number = json_integer_value(value);
@@ -289,8 +292,10 @@ static bool are_early(const json_t *observations)
 static bool is_tentative(const struct judge *judge, enum observation_kind kind,
                          const json_t *observations, const json_t *totals)
 {
-    if (kind == OBSERVED_RETRY_STORM) { // Some applications put each message off once.
-        return json_member_number(totals, "count") / 2 <= json_member_number(totals, "finished");
+    if (kind == OBSERVED_RETRY_STORM) { // Some applications put each message off once or twice.
+        const json_t *again = json_object_get(totals, "failedAgain"); // Since release 0.8.
+        return json_member_number(totals, "count") / 3 <= json_member_number(totals, "finished") ||
+               (again != NULL && json_integer_value(again) < FAILURES_MIN / 3);
     }
     return are_early(observations) ||
            (kind == OBSERVED_QUEUE_STUCK && is_truncated(judge, OBSERVED_CATCHING_UP));
@@ -410,6 +415,66 @@ static void choose_letter_remedy(json_t *totals, const json_t *observations)
     }
 }
 
+static bool is_denial(enum observation_kind kind)
+{
+    return kind == OBSERVED_ACCESS_DENIED || kind == OBSERVED_TRACE_DENIED ||
+           kind == OBSERVED_REPLY_DENIED;
+}
+
+static const char *first_text(const json_t *observation, const char *list)
+{
+    const char *text = json_string_value(json_array_get(json_object_get(observation, list), 0));
+    return text == NULL ? "" : text;
+}
+
+/* Takes the denials by resource, and returns them by resource and user. The subject names the user
+ * only if there are several. */
+static json_t *split_by_user(json_t *subjects)
+{
+    json_t *split = json_object();
+    const char *subject;
+    json_t *observations;
+    json_object_foreach(subjects, subject, observations)
+    {
+        bool several = false;
+        size_t i;
+        json_t *each;
+        json_array_foreach(observations, i, each)
+        {
+            several |= strcmp(first_text(each, "users"),
+                              first_text(json_array_get(observations, 0), "users")) != 0;
+        }
+        json_array_foreach(observations, i, each)
+        {
+            char key[2 * KEY_SIZE];
+            snprintf(key, sizeof key, "%s%s%s", subject, several ? "/" : "",
+                     several ? first_text(each, "users") : "");
+            if (json_object_get(split, key) == NULL) {
+                json_object_set_new(split, key, json_array());
+            }
+            json_array_append(json_object_get(split, key), each);
+        }
+    }
+    json_decref(subjects);
+    return split;
+}
+
+/* Adds the arguments of the grant that would end one user's denials. */
+static void choose_grant(json_t *totals, const json_t *observations)
+{
+    const char *user = first_text(json_array_get(observations, 0), "users");
+    char actions[KEY_SIZE] = "";
+    for (size_t i = 0; i < json_array_size(observations); i++) {
+        const char *right = first_text(json_array_get(observations, i), "rights");
+        size_t size = strlen(actions);
+        if (strstr(actions, right) == NULL) {
+            snprintf(actions + size, sizeof actions - size, "%s%s", size > 0 ? "," : "", right);
+        }
+    }
+    json_object_set_new(totals, "grantee", json_string(user[0] != '\0' ? user : "USER"));
+    json_object_set_new(totals, "actions", json_string(actions));
+}
+
 static void conclude(const struct judge *judge, enum observation_kind kind, json_t *subjects,
                      enum finding_code code, json_t *findings)
 {
@@ -422,6 +487,10 @@ static void conclude(const struct judge *judge, enum observation_kind kind, json
         json_t *totals = totals_of(kind, observations);
         if (kind == OBSERVED_DEAD_LETTERS) {
             choose_letter_remedy(totals, observations);
+        } else if (is_denial(kind)) {
+            choose_grant(totals, observations);
+        } else if (kind == OBSERVED_PRODUCERS_OFFLINE && json_object_get(totals, "sends") == NULL) {
+            json_object_set_new(totals, "absent", json_true());
         }
         bool tentative = is_tentative(judge, kind, observations, totals);
         if (kind == OBSERVED_PRODUCER_GROUP_SHARED) {
@@ -481,7 +550,11 @@ void application_judge(const struct application_facts *facts, json_t *findings)
     for (size_t i = 0; i < json_array_size(facts->reports); i++) {
         gather(&judge, json_array_get(facts->reports, i));
     }
+    rejections_judge(facts->reports, findings);
     for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
+        if (is_denial(kind)) {
+            judge.subjects[kind] = split_by_user(judge.subjects[kind]);
+        }
         if (kind == OBSERVED_UNFINISHED_AT_RISK || kind == OBSERVED_UNFINISHED_LOST) {
             conclude_work(&judge, kind, findings);
         } else {

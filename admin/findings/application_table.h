@@ -155,17 +155,38 @@
     X(ACCESS_DENIED, "access-denied", WARNING, "application",                                      \
       "requests[ of {users}] lack the right {rights} on[ topic {topic}][ group {group}]; "         \
       "denied: {count}[; clients: {clients}]",                                                     \
-      "Correct the name, or run[ `raftmq acl grant --add USER ACTIONS Topic:{topic}`][ "           \
-      "`raftmq acl grant --add USER ACTIONS Group:{group}`], with {rights} as ACTIONS.")           \
+      "Correct the name, or run[ `raftmq acl grant --add {grantee} {actions} Topic:{topic}`][ "    \
+      "`raftmq acl grant --add {grantee} {actions} Group:{group}`].")                              \
     X(TRACE_DENIED, "trace-denied", WARNING, "application",                                        \
       "message traces[ of {users}] are lost, for lack of {rights} on topic {topic}[; clients: "    \
       "{clients}]",                                                                                \
-      "Run `raftmq acl grant --add USER Pub Topic:{topic}`, or turn tracing off in the "           \
-      "application.")                                                                              \
+      "Run `raftmq acl grant --add {grantee} {actions} Topic:{topic}`, or turn tracing off in "    \
+      "the application.")                                                                          \
     X(REPLY_DENIED, "reply-denied", WARNING, "application",                                        \
-      "replies[ of {users}] are denied for lack of {rights} on topic {topic}, so their "           \
-      "requests time out[; clients: {clients}]",                                                   \
-      "Run `raftmq acl grant --add USER Pub Topic:{topic}`.")                                      \
+      "replies[ of {users}] are denied for lack of {rights} on topic {topic}, so their requests"   \
+      " time out[; clients: {clients}]",                                                           \
+      "Run `raftmq acl grant --add {grantee} {actions} Topic:{topic}`.")                           \
+    X(REQUESTS_REJECTED, "requests-rejected", WARNING, "application",                              \
+      "the {port} port of {servers} keeps rejecting {request}[ of user {user}][ for topic "        \
+      "{topic}][ in group {group}] with {reason}[: {error}]; rejected: {count} since "             \
+      "{firstTime}[; clients: {clients}]",                                                         \
+      "[The consumers take longer than their invisible time, so their messages are delivered "     \
+      "again. Raise that time, extend it while they work, or receive fewer messages at once. "     \
+      "{overrun}][Set the SDK's endpoint to a node's grpcServerPort, 8081 by default. "            \
+      "{grpcClient}][Give the client the nameservers' address, port 9876 by default. "             \
+      "{remotingClient}][Add the balancer's address to trustedProxies and restart the servers "    \
+      "in turn, or turn its PROXY protocol off. {proxied}][An alert means that the client "        \
+      "rejects the server's certificate: check that its file has the intermediate certificates,"   \
+      " and the client's trusted CAs. {handshake}][The client's log has the same error. "          \
+      "{other}]`raftmq rejection list` shows all rejections.")                                     \
+    X(NEXT_START_FAILS, "next-start-fails", WARNING, "configuration",                              \
+      "{servers} would fail to start again: {error}",                                              \
+      "Correct the file before the next restart. `raftmq-broker -c FILE --check-config` tests "    \
+      "it, and `raftmq-nameserver` has the same option.")                                          \
+    X(COMMITS_MISSING, "commits-missing", WARNING, "application",                                  \
+      "the gRPC producers of topic {producerGroup} commit no transaction themselves, so each "     \
+      "message waits for a check-back; committed by a checker: {count}[; clients: {clients}]",     \
+      "Call commit on the transaction once the local transaction has succeeded.")                  \
     X(PRODUCER_GROUP_SHARED, "producer-group-shared", WARNING, "application",                      \
       "checkers of producer group {producerGroup} disagree about transactions on {topics}: one "   \
       "that does not send there said rollback, and another said commit; affected: {count}[; "      \
@@ -173,15 +194,19 @@
       "Give each service its own producer group. If they are one service, make its checker "       \
       "return unknown while the local transaction may still be running.")                          \
     X(PRODUCERS_OFFLINE, "producers-offline", WARNING, "application",                              \
-      "no producer of group {producerGroup} is connected to {brokers} to decide its "              \
+      "[no producer of group {producerGroup} is connected to {brokers}{absent}][producers of "     \
+      "group {producerGroup} send to {brokers}, but none has registered{sends}] to decide its "    \
       "transactions on {topics}; pending: {count}",                                                \
-      "Start a producer of that group that sends to the topic. Or list them with `raftmq txn "     \
+      "[A gRPC producer is checked only over its Telemetry stream, which the Go and Python SDKs"   \
+      " reopen minutes after losing it. Restart the producer, or wait for that.{sends}][Start a"   \
+      " producer of that group that sends to the topic.{absent}] Or list them with `raftmq txn "   \
       "list -g {producerGroup}`, and resolve each with `raftmq txn commit BROKER:POSITION` or "    \
       "`raftmq txn rollback BROKER:POSITION`.")                                                    \
     X(TRANSACTIONS_UNDECIDED, "transactions-undecided", WARNING, "application",                    \
       "repeated checks have not decided transactions of producer group {producerGroup} on "        \
       "{topics}; pending: {count}[; clients: {clients}]",                                          \
-      "`raftmq txn list` gives the reason for each. Every producer of the group needs a checker "  \
+      "[That is normal while their local transactions run. {tentative}]`raftmq txn list -g "       \
+      "{producerGroup}` gives the reason for each. Every producer of the group needs a checker "   \
       "that returns commit or rollback before they expire.")                                       \
     X(TRANSACTIONS_EXPIRED, "transactions-expired", WARNING, "application",                        \
       "the broker has stopped checking transactions of producer group {producerGroup}; "           \
@@ -204,6 +229,10 @@
       "while the local transaction may still be running.")
 
 #define APPLICATION_FOLDS(X)                                                                       \
+    X(REQUESTS_REJECTED, TOPIC_MISSING, "topic")                                                   \
+    X(REQUESTS_REJECTED, CONSUMER_GROUP_MISSING, "group")                                          \
+    X(QUEUE_UNCONSUMED, REQUESTS_REJECTED, "group")                                                \
+    X(CONSUMER_LAG, REQUESTS_REJECTED, "group")                                                    \
     X(QUEUE_UNCONSUMED, CLIENT_ID_SHARED, "group")                                                 \
     X(QUEUE_UNCONSUMED, SUBSCRIPTIONS_DIFFER, "group")                                             \
     X(QUEUE_UNCONSUMED, CONSUME_MODES_DIFFER, "group")                                             \

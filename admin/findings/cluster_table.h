@@ -80,6 +80,11 @@
       "a TLS certificate or CA of {hosts} expired[ at {expiryTime}][ by this machine's "           \
       "clock{here}], so peers that verify it cannot connect",                                      \
       RENEW)                                                                                       \
+    X(CERTIFICATE_UNTRUSTED, "certificate-untrusted", PROBLEM, "certificate",                      \
+      "this machine cannot verify the TLS certificate of {addresses}, because its issuer is "      \
+      "neither sent with it nor a trusted CA",                                                     \
+      "If the certificate was renewed, append its intermediate certificates to the file in "       \
+      "tls.server.certPath. No restart is needed. Otherwise give its CA with --tls-trust.")        \
     X(CLOCK_SKEW, "clock-skew", PROBLEM, "clock",                                                  \
       "the clock of node {node} is [{aheadMs} ahead of][{behindMs} behind] [the group's "          \
       "time{inGroup}][this machine{here}]",                                                        \
@@ -355,6 +360,7 @@
     X(NO_LEADER, REPLICA_RECOVERING, "groups")                                                     \
     X(NO_LEADER, REPLICA_CLOSED, "groups")                                                         \
     X(NO_LEADER, ADDRESS_UNREACHABLE, "groups")                                                    \
+    X(NO_LEADER, CERTIFICATE_UNTRUSTED, "groups")                                                  \
     X(NO_LEADER, CERTIFICATE_EXPIRED, "groups")                                                    \
     X(NO_LEADER, LINK_DOWN, "groups")                                                              \
     X(NO_LEADER, KEY_MISMATCH, "groups")                                                           \
@@ -404,7 +410,9 @@
     X(NODE_ON_PROBATION, NODE_DOWN, "node")                                                        \
     X(NODE_ON_PROBATION, LINK_DOWN, "node")                                                        \
     X(FLOATING_UNHELD, ADDRESS_UNREACHABLE, "groups")                                              \
+    X(FLOATING_UNHELD, CERTIFICATE_UNTRUSTED, "groups")                                            \
     X(FLOATING_UNHELD, CERTIFICATE_EXPIRED, "groups")                                              \
+    X(ROUTE_UNREACHABLE, CERTIFICATE_UNTRUSTED, "addresses")                                       \
     X(ROUTE_UNREACHABLE, CERTIFICATE_EXPIRED, "addresses")                                         \
     X(ROUTE_UNREACHABLE, FLOATING_UNREACHABLE, "addresses")                                        \
     X(ROUTE_UNREACHABLE, NODE_DOWN, "addresses")                                                   \

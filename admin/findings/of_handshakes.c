@@ -15,13 +15,15 @@ const char *handshake_flag(const char *error, const char *kind)
     return handshake_was_rejected(error) ? "tls" : kind;
 }
 
-bool handshake_judge_expiry(const char *error, const char *address, const char *group,
-                            json_t *findings)
+bool handshake_judge_certificate(const char *error, const char *address, const char *group,
+                                 json_t *findings)
 {
-    if (strstr(error, TLS_REJECTION_EXPIRED) == NULL) {
+    bool expired = strstr(error, TLS_REJECTION_EXPIRED) != NULL;
+    if (!expired && strstr(error, TLS_REJECTION_ISSUER) == NULL) {
         return false;
     }
-    finding_add(findings, FINDING_CERTIFICATE_EXPIRED, "certificate",
+    finding_add(findings, expired ? FINDING_CERTIFICATE_EXPIRED : FINDING_CERTIFICATE_UNTRUSTED,
+                "certificate",
                 json_pack("{s:[s], s:[s], s:[s*], s:b}", "hosts", address, "addresses", address,
                           "groups", group, "here", true));
     return true;

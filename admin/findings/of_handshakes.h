@@ -11,9 +11,9 @@ bool handshake_was_rejected(const char *error);
 /* The flag of the evidence that selects the remedy: "tls", or else `kind` (cli_failure_kind()). */
 const char *handshake_flag(const char *error, const char *kind);
 
-/* Adds `certificate-expired`, and returns true, if that is why the call to `address` failed.
- * `group` is NULL for a nameserver. */
-bool handshake_judge_expiry(const char *error, const char *address, const char *group,
-                            json_t *findings);
+/* Adds `certificate-expired` or `certificate-untrusted`, and returns true, if that is why the call
+ * to `address` failed. `group` is NULL for a nameserver. */
+bool handshake_judge_certificate(const char *error, const char *address, const char *group,
+                                 json_t *findings);
 
 #endif

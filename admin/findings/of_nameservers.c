@@ -103,7 +103,7 @@ static void judge_failure(const char *address, const struct cli_reply *reply, js
     const char *colon = strrchr(address, ':');
     bool responded = reply->response != NULL;
     const char *failure = responded ? "" : reply->error.remark;
-    if (handshake_judge_expiry(failure, address, NULL, findings)) {
+    if (handshake_judge_certificate(failure, address, NULL, findings)) {
         finding_symptom(findings, "nameserver", address, failure);
         return;
     }

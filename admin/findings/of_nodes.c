@@ -144,7 +144,7 @@ static json_t *with_error(json_t *evidence, const struct sighting *at)
 static void judge_silence(const struct sighting *at, json_t *findings)
 {
     const char *error = json_member_word(at->row, "error");
-    if (handshake_judge_expiry(error, at->address, at->name, findings)) {
+    if (handshake_judge_certificate(error, at->address, at->name, findings)) {
         return;
     }
     struct hearsay said = ask_peers(at);

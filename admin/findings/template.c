@@ -65,7 +65,7 @@ static bool put_member(struct buf *out, struct slice name, const json_t *evidenc
 static void make_argument(struct buf *out, size_t start)
 {
     static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_%.-|";
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_%.,@-|";
     char *word = mem_copy_text(slice_from(buf_slice(out), start));
     bool unusable = word[0] == '-' || word[strspn(word, plain)] != '\0';
     out->size = start;

@@ -10,10 +10,12 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 struct doctor_options {
     const char *node;
     bool list;
+    bool all;
 };
 
 static const struct cli_flag flags[] = {
@@ -21,6 +23,8 @@ static const struct cli_flag flags[] = {
      offsetof(struct doctor_options, node), 0, 0},
     {'l', "list", CLI_SWITCH, NULL, "list all that it can find, and contact nobody",
      offsetof(struct doctor_options, list), 0, 0},
+    {'a', "all", CLI_SWITCH, NULL, "on a terminal too, list the checks that passed",
+     offsetof(struct doctor_options, all), 0, 0},
     {0},
 };
 
@@ -74,8 +78,41 @@ static void add_symptoms(json_t *findings, const json_t *groups)
     }
 }
 
+/* For a person: the verdict, the findings, and only those checks that have failed. */
+static void print_briefly(FILE *out, const json_t *checks, const json_t *findings, bool problem)
+{
+    size_t warnings = 0;
+    size_t passed = 0;
+    size_t i;
+    const json_t *row;
+    json_array_foreach(findings, i, row)
+    {
+        warnings += strcmp(json_member_word(row, "severity"), "warning") == 0;
+    }
+    if (problem) {
+        output_line(out, "The cluster has a problem.");
+    } else if (warnings > 0) {
+        output_line(out, "The cluster works, with %zu warning%s.", warnings,
+                    warnings > 1 ? "s" : "");
+    } else {
+        output_line(out, "The cluster is healthy.");
+    }
+    diagnosis_print(out, findings);
+    output_line(out, "%s", "");
+    json_array_foreach(checks, i, row)
+    {
+        if (strcmp(json_member_word(row, "status"), "ok") == 0) {
+            passed++;
+        } else {
+            output_line(out, "%s: %s", json_member_word(row, "subject"),
+                        json_member_word(row, "detail"));
+        }
+    }
+    output_line(out, "Checks passed: %zu (`raftmq doctor --all` lists them).", passed);
+}
+
 /* Prints the checks and findings, and frees `findings`. Returns true if there is a problem. */
-static bool report(struct cli *cli, json_t *findings, const json_t *groups)
+static bool report(struct cli *cli, json_t *findings, const json_t *groups, bool all)
 {
     static const struct column columns[] = {
         {"CHECK", "check"}, {"SUBJECT", "subject"}, {"STATUS", "status"}, {"DETAIL", "detail"}};
@@ -105,6 +142,8 @@ static bool report(struct cli *cli, json_t *findings, const json_t *groups)
     if (cli->json) {
         json_array_extend(coded, checks);
         output_json(cli, json_incref(coded));
+    } else if (!all && cli->output_release == 0 && isatty(fileno(cli->out))) {
+        print_briefly(cli->out, checks, coded, problem);
     } else {
         if (json_array_size(checks) > 0) {
             output_table(cli->out, checks, columns, OUTPUT_COUNT(columns));
@@ -163,10 +202,10 @@ static enum cli_exit run_doctor(struct cli *cli, const void *opaque, char **argu
         if (cli->json) {
             json_t *findings = json_array();
             finding_add(findings, FINDING_STATUS_DENIED, "cluster", json_object());
-            report(cli, findings, NULL);
+            report(cli, findings, NULL, true);
         }
         code = CLI_DEGRADED;
-    } else if (report(cli, diagnose(cli, groups, DIAGNOSE_HOSTS).findings, groups) &&
+    } else if (report(cli, diagnose(cli, groups, DIAGNOSE_HOSTS).findings, groups, options->all) &&
                code == CLI_OK) {
         code = CLI_DEGRADED;
     }
