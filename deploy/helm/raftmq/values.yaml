@@ -89,6 +89,10 @@ proxy:
   image: haproxy:3.2
   replicas: 2
   clusterDomain: cluster.local
+  # To show the servers each client's address, first upgrade with the range of the proxy's pods.
+  # Any pod in it can then claim any address. Turn sendClientAddress on in a second upgrade.
+  trustedRanges: []
+  sendClientAddress: false
   resources:
     requests: {cpu: 100m, memory: 128Mi}
 

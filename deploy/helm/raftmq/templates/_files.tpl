@@ -57,6 +57,9 @@ stableAddress={{ $name }}-stable.{{ .Release.Namespace }}.svc
 {{- with .Values.external }}{{ if .host }}
 externalAddress={{ .host }}:{{ int .firstNodePort | default 10911 }}
 {{- end }}{{ end }}
+{{- with .Values.proxy.trustedRanges }}
+trustedProxies={{ join ";" . }}
+{{- end }}
 {{- with .Values.archive }}{{ if .url }}
 archiveUrl={{ include "raftmq.settingValue" .url }}
 archiveKeyFile=archive.key
@@ -82,6 +85,9 @@ kvConfigPath=/var/lib/raftmq/kvConfig.json
 httpPort=9880
 {{- if .Values.external.host }}
 externalListenPort=9877
+{{- end }}
+{{- with .Values.proxy.trustedRanges }}
+trustedProxies={{ join ";" . }}
 {{- end }}
 {{ include "raftmq.serverSecurity" . }}
 {{- include "raftmq.userSettings" .Values.nameserver.settings }}

@@ -33,6 +33,9 @@ defaults
     option redispatch 1
     balance leastconn
     default-server resolvers cluster init-addr none check inter 1s fall 2 rise 1 on-marked-down shutdown-sessions
+    {{- if .Values.proxy.sendClientAddress }}
+    default-server send-proxy-v2
+    {{- end }}
 
 frontend health
     mode http

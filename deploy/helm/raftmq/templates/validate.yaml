@@ -43,6 +43,9 @@
   {{- fail "tls.requireClientCertificate needs tls.existingSecret and tls.mode=enforcing" }}
 {{- end }}
 
+{{- if and $v.proxy.sendClientAddress (not $v.proxy.trustedRanges) }}
+  {{- fail "proxy.sendClientAddress needs proxy.trustedRanges" }}
+{{- end }}
 {{- with $v.external }}
   {{- if and (not .host) (or .firstNodePort .annotations .sourceRanges (eq .type "NodePort")) }}
     {{- fail "the values of `external` need external.host" }}
