@@ -70,7 +70,7 @@ file(GLOB_RECURSE SIM_PRODUCT_SOURCES CONFIGURE_DEPENDS
      ${CMAKE_SOURCE_DIR}/common/archive/*.c ${CMAKE_SOURCE_DIR}/admin/agent/*.c
      ${CMAKE_SOURCE_DIR}/nameserver/*.c ${CMAKE_SOURCE_DIR}/client/*.c)
 foreach(source findings/application_judge findings/finding findings/template findings/unfinished_evidence
-               format/output)
+               findings/rejection_judge format/output)
   list(APPEND SIM_PRODUCT_SOURCES ${CMAKE_SOURCE_DIR}/admin/${source}.c)
 endforeach()
 list(FILTER SIM_PRODUCT_SOURCES EXCLUDE

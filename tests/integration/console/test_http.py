@@ -220,7 +220,7 @@ class OddValues(OnOneNode):
             "txn/show": "id", "topic/list": "all filter sort", "topic/describe": "topic",
             "message/tail": "topic last time offset broker queue max", "group/list": "all",
             "message/query": "topic key since unique", "group/describe": "group",
-            "migrate/status": "broker",
+            "migrate/status": "broker", "rejection/list": "since user topic group",
             "quota/list": "broker", "message/delayed": "topic time broker max",
             "topic/lite": "topic broker group after max",
             "dlq/list": "broker", "dlq/show": "group letter broker topic key all max"}

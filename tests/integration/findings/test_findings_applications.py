@@ -406,13 +406,13 @@ def denied_sender(stage, topic):
 @mistake("access-denied")
 def private(stage, name):
     found = yield denied_sender(stage, name)
-    type_remedy(stage.cluster.cli, found, USER="shop", ACTIONS=found["evidence"]["rights"][0])
+    type_remedy(stage.cluster.cli, found)
 
 
 @mistake("trace-denied", "RMQ_SYS_TRACE_TOPIC")
 def traces(stage, _):
     found = yield denied_sender(stage, "RMQ_SYS_TRACE_TOPIC")
-    type_remedy(stage.cluster.cli, found, USER="shop")
+    type_remedy(stage.cluster.cli, found)
 
 
 @mistake("reply-denied", "TestCluster_REPLY_TOPIC")
@@ -421,7 +421,7 @@ def replies(stage, _):
     found = yield [Application(stage, lambda it: it.at("broker-a").invoke(
         Request.SEND_REPLY_MESSAGE_V2, fields, b"x", None),
                                "shop")]
-    type_remedy(stage.cluster.cli, found, USER="shop")
+    type_remedy(stage.cluster.cli, found)
 
 
 def transact_everywhere(producer, *topics):
@@ -556,13 +556,14 @@ class ApplicationFindings(unittest.TestCase):
     def test_each_row_of_the_table_is_staged_and_translated(self):
         table = (ROOT / "admin/findings/application_table.h").read_text()
         codes = set(re.findall(r'X\(\w+, "([a-z-]+)", (?:WARNING|NOTE),', table))
-        self.assertEqual(len(codes), table.count('"application"'))
-        # The first needs a gRPC client: interop/findings/test_fifo_finding.py. The others are in
-        # retention/test_subscriptions.py.
-        elsewhere = {"fifo-unordered", "subscription-unserved", "subscriptions-abandoned",
-                     "findings-omitted"}
+        self.assertEqual(len(codes), table.count('"application"') + 1)  # next-start-fails
+        # The first two need a gRPC client, and are in interop/findings. The others are in
+        # retention/test_subscriptions.py and test_rejections.py.
+        elsewhere = {"fifo-unordered", "commits-missing", "subscription-unserved",
+                     "subscriptions-abandoned", "findings-omitted", "requests-rejected",
+                     "next-start-fails"}
         self.assertEqual(codes - elsewhere, {code for code, *_ in MISTAKES.values()})
-        codes |= {"unfinished-at-risk", "unfinished-lost"}  # retention/test_loss_reports.py
+        codes |= elsewhere | {"unfinished-at-risk", "unfinished-lost"}  # test_loss_reports.py
         chinese = (ROOT / "broker/http/console/zh-applications.js").read_text()
         self.assertEqual(codes, set(re.findall(r'^  "([a-z-]+)": \[', chinese, re.MULTILINE)))
 

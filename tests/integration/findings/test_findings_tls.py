@@ -67,10 +67,22 @@ def test_an_expired_certificate_is_named_by_a_doctor_that_verifies(site, name):
 
 def test_a_server_that_is_not_trusted_is_not_said_to_be_stopped(site):
     other = site.issue("other-ca", 90)
-    found = site.expect("nameserver-down", says="certificate is not trusted", trust="other-ca")
+    found = site.expect("certificate-untrusted", says="give its CA with --tls-trust", trust="other-ca")
     assert "Start" not in found["remedy"]
     other.replace(site.files / "node")
     site.expect("route-unreachable", says="with --tls-trust")
+
+
+def test_a_renewed_certificate_without_its_intermediate_is_one_finding(site):
+    site.openssl("req -new -key key -subj /CN=middle -out request -addext basicConstraints=CA:TRUE")
+    site.openssl("x509 -req -in request -copy_extensions copy -out middle -CA ca -CAkey key")
+    site.openssl("req -new -key key -subj /CN=server -out request")
+    site.openssl("x509 -req -in request -out leaf -CA middle -CAkey key")
+    leaf, middle = ((site.files / name).read_text() for name in ("leaf", "middle"))
+    for chain, codes in (leaf, ["certificate-untrusted"]), (leaf + middle, []):
+        for name in "node", "nameserver":
+            (site.files / name).write_text(chain)
+        site.expect(*codes, says="intermediate" if codes else "")
 
 
 def test_only_the_ca_in_use_is_warned_of(site):

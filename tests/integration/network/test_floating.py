@@ -303,6 +303,9 @@ class AddressPerGroup(Site):
         self.start_broker(new)
         self.nodes.append(new)
         self.expect("keepalived-unready", says="lacks a node")
+        # A host that has not heard of the new node yet would write its old configuration again.
+        wait_for("all old hosts to miss it", lambda: any(
+            len(row["evidence"].get("outdated", [])) == 3 for row in of_doctor(self.cli)), 60)
         for each in self.keepalived.values():
             wait_for("its topology", lambda each=each: not each.host.attempt(*each.writer()).stderr)
             each.configure()

@@ -74,7 +74,7 @@ CALLS = {
     "bench pop": BENCH,
     "bench txn": SENDING, "bench latency": SENDING, "topic describe": "T", "group describe": "G",
     "topic create": "New", "group create": "New", "topic remains": "T", "topic lite": "T",
-    "loss list": "", "loss dismiss": "--all",
+    "rejection list": "", "loss list": "", "loss dismiss": "--all",
     "topic usage": "", "topic purge": "New --all", "topic idempotent": "New --off",
     "topic resize": "New -q 9 --move-keys", "topic withdraw": "New -b broker-c -g 0 --move-keys",
     "topic expand": "New --move-keys", "topic delete": "New", "group delete": "New",

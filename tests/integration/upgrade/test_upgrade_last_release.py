@@ -99,10 +99,22 @@ class FromLastRelease(unittest.TestCase):
         return {row["group"]: row["count"]
                 for row in json.loads(self.cluster.cli("loss", "list", "-T", "Brief", "-ojson"))}
 
+    def return_after_a_loss(self):
+        """From level 8 on, what a long absent group loses is recorded when it returns."""
+        with self.cluster.connect(A) as connection:
+            wait_for("the deletion", lambda: call(
+                connection, Request.GET_MIN_OFFSET, topic="Brief",
+                queueId=0).fields["offset"] == str(len(STAGES)))
+            self.assertEqual(self.losses(), {"absent": len(STAGES) - 1})
+            for group in "absent", "excused":
+                pull(connection, "Brief", 0, 0, group=group)
+
     def lose_a_message(self, stage):
         """One record grows through all stages, and the other is dismissed in each."""
         lost = STAGES.index(stage) + 1
         self.send(A, "Brief", stage.encode())
+        if stage == STAGES[-1]:
+            self.return_after_a_loss()
         wait_for("the loss", lambda: self.losses() == {"absent": lost, "excused": 1})
         self.cluster.cli("loss", "dismiss", "-g", "excused")
         self.assertEqual(self.losses(), {"absent": lost})

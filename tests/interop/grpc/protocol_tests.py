@@ -304,6 +304,33 @@ class Rpcs(unittest.TestCase):
         self.assertEqual(self.one.ack(changed.receipt_handle, second), pb.OK)
         self.assertEqual(self.one.ack("nonsense", third), pb.MULTIPLE_RESULTS)
 
+    def test_a_large_batch_of_acknowledgments_has_a_result_for_each(self):
+        for _ in range(4):
+            self.one.call("SendMessage", messages=[self.one.message() for _ in range(256)])
+        handles = []
+        while len(handles) < 1024:
+            handles += map(handle_of, self.two.receive())
+        self.assertEqual(self.one.ack(handles[700]), pb.OK)
+        response = self.three.call("AckMessage", entries=[
+            {"receipt_handle": handle} for handle in [*handles, "nonsense"]])
+        self.assertEqual([entry.receipt_handle for entry in response.entries[:-1]], handles)
+        self.assertEqual([at for at, entry in enumerate(response.entries)
+                          if entry.status.code != pb.OK], [700, 1024])
+        self.assertEqual(self.one.ack(*handles), pb.INVALID_RECEIPT_HANDLE)
+
+    def test_an_empty_property_is_left_out(self):
+        self.one.send(properties={"empty": "", "full": "x"})
+        self.assertEqual(dict(self.two.receive()[0].user_properties), {"full": "x"})
+
+    def test_node_js_gets_its_retry_delays_in_the_unit_that_it_reads(self):
+        for version, seconds in ("1.0.8", 1000), ("1.0.10", 1), ("1.1.0", 1):
+            client = self.client(1)
+            client.metadata += [("x-mq-language", "HTTP"), ("x-mq-client-version", version)]
+            stream = client.telemetry(subscription={"group": client.name})
+            policy = next(stream).settings.backoff_policy.exponential_backoff
+            stream.cancel()
+            self.assertEqual(policy.initial.seconds, seconds)
+
     def test_dead_letters_and_their_replay(self):
         sent = self.one.send()
         (message,) = self.one.receive()
@@ -449,6 +476,8 @@ class Rpcs(unittest.TestCase):
             self.assertEqual(next(self.one.poll(0, **fields)).status.code, code, fields)
         self.one.metadata = []
         self.assertEqual(self.one.call("Heartbeat").status.code, pb.CLIENT_ID_REQUIRED)
+        self.assertRegex(self.cluster.cli("rejection", "list", "-T", self.topic),
+                         r" grpc +SendMessage +ILLEGAL_MESSAGE_TAG +admin ")
 
     def test_a_bad_stream_harms_no_other(self):
         waiting = self.one.poll(55)

@@ -152,6 +152,12 @@ bool tls_session_agreed(const struct tls_session *session)
     return session->agreed;
 }
 
+bool tls_session_wants_only_http2(const struct tls_session *session)
+{
+    (void)session;
+    return false;
+}
+
 /* A simulated server's response to the hello ends the handshake. */
 bool tls_session_awaits_hello(const struct tls_session *session)
 {

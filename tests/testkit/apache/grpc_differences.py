@@ -54,10 +54,6 @@ INTENDED = [
           ("broker-a", 0, "READ_WRITE", "DELAY FIFO NORMAL TRANSACTION")),
          ("send FIFO on a topic without a type", "MESSAGE_PROPERTY_CONFLICT_WITH_TYPE", "OK")]),
     Difference(
-        "A property's value is empty", "stored without the property", "rejected",
-        "The stored format cannot hold it",
-        [("send an empty property", "OK", "ILLEGAL_MESSAGE_PROPERTY_KEY")]),
-    Difference(
         "A message has a trace context", "also a user property `TRACE_CONTEXT`",
         "only a system property", "A consumer gets the properties that were sent",
         [("properties", {"TRACE_CONTEXT": "trace", "color": "blü"}, {"color": "blü"})]),

@@ -160,6 +160,8 @@ class Consumer(Application):
     consumes up to `speed` messages of each queue; with `in_turn`, only of the first that has any.
     """
 
+    retry_level = 18
+
     def __init__(self, stage, group, topic, client="one", queues=(0,), tags="*", speed=32,
                  in_turn=False, orderly=False, fails=False, commits=True, brokers=("broker-a",),
                  kind="TAG", **announced):
@@ -196,7 +198,7 @@ class Consumer(Application):
             self.offsets[broker, queue] = int(frame.fields["nextBeginOffset"])
         for message in messages(frame.body) if self.fails else ():
             call(connection, Request.CONSUMER_SEND_MSG_BACK, expect=None, offset=message.position,
-                 group=self.group, delayLevel=18, originTopic=self.topic)
+                 group=self.group, delayLevel=self.retry_level, originTopic=self.topic)
         if self.commits:
             call(connection, Request.UPDATE_CONSUMER_OFFSET, expect=None, **place,
                  commitOffset=self.offsets[broker, queue])

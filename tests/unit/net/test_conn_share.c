@@ -53,7 +53,7 @@ static void on_command(struct conn *conn, const struct command *command, struct 
     } else if (command->code == LARGE_RESPONSE) {
         respond_with_much(conn);
     } else if (command->code == WRONG_SECRET) {
-        conn_note_failed_login(conn);
+        conn_note_failed_login(conn, command);
     }
 }
 

@@ -17,6 +17,7 @@
 #define CATCHING_UP SEEN("catching-up", "'group':'G'")
 #define EXPLAINS(ms) SEEN("catching-up", "'group':'G','explainsMs':" ms)
 #define FAILED(finished) SEEN("retry-storm", "'group':'G','count':40,'finished':" finished)
+#define AGAIN(count) SEEN("retry-storm", "'group':'G','count':40,'failedAgain':" count)
 #define ABSENT(topic) SEEN("topic-missing", "'topic':'" topic "','groups':['G']")
 #define FEW(queues) SEEN("few-queues", "'group':'G','topic':'T','consumers':5,'queueCount':" queues)
 #define NO_MATCH SEEN("no-match", "'group':'G','topic':'T','messages':40")
@@ -101,6 +102,8 @@ static void what_a_correct_application_could_cause_is_a_note(void **state)
          "queue-stuck", "note"},
         {TWO(FAILED("15"), FAILED("40")), "retry-storm", "note"},
         {TWO(FAILED("0"), FAILED("9")), "retry-storm", "warning"},
+        {TWO(AGAIN("0"), AGAIN("4")), "retry-storm", "note"},
+        {TWO(AGAIN("2"), AGAIN("3")), "retry-storm", "warning"},
         {TWO(EARLY("queue-waiting"), ""), "queue-unconsumed", "note"},
         {TWO(EARLY("consumers-away"), ""), "consumers-offline", "note"},
         {TWO(EARLY("consumers-away"), EARLY("consumers-offline")), "consumers-offline", "warning"},

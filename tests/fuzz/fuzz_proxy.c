@@ -1,0 +1,20 @@
+/* A PROXY header. Its result does not depend on how the bytes arrive, or on what follows it. */
+#include "common/base/security/proxy_protocol.h"
+#include "tests/fuzz/fuzz.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct host client = {0};
+    struct host again = {0};
+    size_t used = 0;
+    enum status status = proxy_header_parse(slice_of(data, size), &used, &client);
+    ASSERT(status != STATUS_PENDING || size < PROXY_HEADER_MAX);
+    if (status == STATUS_OK) {
+        ASSERT(used > 0 && used <= size && client.name == NULL && client.port <= UINT16_MAX);
+        ASSERT(proxy_header_parse(slice_of(data, used - 1), &(size_t){0}, &again) ==
+               STATUS_PENDING);
+        ASSERT(proxy_header_parse(slice_of(data, used), &size, &again) == STATUS_OK);
+        ASSERT(size == used && host_equals(client, again));
+    }
+    return 0;
+}

@@ -1,0 +1,129 @@
+"""Clients behind a load balancer or a translated address."""
+
+import json
+import socket
+import ssl
+import struct
+import time
+
+import pytest
+
+from tests.integration.remoting import encode, pull, send_fields
+from tests.testkit.clients.operations import call
+from tests.testkit.cluster import Cluster, wait_for
+from tests.testkit.clusters.secured import Signed, denied
+from tests.testkit.codes import Request
+
+V1 = b"PROXY TCP4 10.0.0.7 10.0.0.1 4711 10911\r\n"
+V2 = b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c" + bytes([10, 0, 0, 7, 10, 0, 0, 1]) + b"\x12\x67\0\1"
+STORE_HOST_AT = 64
+
+
+def through(address, user, *pieces, source="127.0.0.1", secret=None):
+    connection = Signed(address, user, secret)
+    peer = connection.socket.getpeername()
+    connection.close()
+    connection.socket = socket.create_connection(peer, 10, (source, 0))
+    connection.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    for piece in pieces:
+        connection.send_raw(piece)
+    return connection
+
+
+def send(connection):
+    with connection:
+        return connection.invoke(Request.SEND_MESSAGE_V2, send_fields("T", 0, {}), b"x", None)
+
+
+@pytest.fixture
+def cluster():
+    made = Cluster(secured=True, grpc=True, settings={"trustedProxies": "10.9.0.1; 127.0.0.0/31"})
+    made.nameserver_settings["trustedProxies"] = "127.0.0.1"
+    with made:
+        made.wait_ready()
+        made.create_topic("T", 1)
+        made.add_user("shop", "Pub", "Topic:T", "--source", "10.0.0.7")
+        yield made
+
+
+@pytest.mark.parametrize("pieces", [[V1], [V2], [bytes([byte]) for byte in V2]])
+def test_grants_see_the_client_that_a_listed_proxy_names(cluster, pieces):
+    for node in cluster.nodes:
+        address = cluster.address(node, "broker-a")
+        assert send(through(address, "shop", *pieces)).code == 0
+        assert denied(send(through(address, "shop")))
+        with pytest.raises(ConnectionError):
+            send(through(address, "shop", *pieces, source="127.0.0.2"))
+        with pytest.raises(ConnectionError):
+            send(through(address, "shop", *pieces, *pieces))
+
+
+def test_tls_follows_the_header_and_the_made_up_certificate_names_localhost(cluster):
+    address = cluster.address(1, "broker-a")
+    context = ssl.create_default_context(
+        cadata=ssl.get_server_certificate(tuple(address.split(":"))))
+    for name in "localhost", "127.0.0.1":
+        connection = through(address, "shop", V2)
+        connection.socket = context.wrap_socket(connection.socket, server_hostname=name)
+        assert send(connection).code == 0
+
+
+def test_the_nameserver_and_the_gateway_name_the_client_too(cluster):
+    with through(cluster.namesrv, None, V1) as names:
+        call(names, Request.GET_ROUTEINFO_BY_TOPIC, topic="T")
+        call(names, Request.GET_ROUTEINFO_BY_TOPIC, topic="Absent", expect=None)
+    with through(cluster.endpoints(1), None, V2, b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n") as gateway:
+        assert gateway.socket.recv(9)[3] == 4  # SETTINGS
+        gateway.send_raw(bytes(9))
+        wait_for("both", lambda: {
+            row["port"] for row in json.loads(cluster.cli("rejection", "list", "-ojson"))
+            if row["clients"] == ["10.0.0.7:4711"]} >= {"nameserver", "grpc"})
+
+
+def test_one_users_failed_logins_delay_only_that_user(cluster):
+    """Without a PROXY header, all clients of a balancer have one address."""
+    address = cluster.address(1, "broker-b")
+    cluster.add_user("stale", "Pub", "Topic:T")
+    guessers = [through(address, "stale", secret="old") for _ in range(100)]
+    began = time.monotonic()
+    for guesser in guessers:
+        signed = guesser.sign(send_fields("T", 0, {}), b"x")
+        guesser.send_raw(encode(Request.SEND_MESSAGE_V2, signed, b"x") * 100)
+
+    def guesses():
+        return sum(row["count"] for row in json.loads(
+            cluster.cli("rejection", "list", "-ojson", "--user", "stale")))
+
+    wait_for("the allowance to be used up", lambda: guesses() > 256)
+    for _ in range(20):
+        assert send(through(address, "admin")).code == 0
+    # Had those 20 waited in line with the 100, many more guesses would have been checked by now.
+    assert guesses() < min(256 + 20 * (time.monotonic() - began) + 20, 1000)
+    for guesser in guessers:
+        guesser.close()
+
+
+def test_a_go_client_from_outside_gets_the_external_address_as_store_host():
+    with Cluster(nodes=1, groups=1, settings={
+            "externalAddress": "203.0.113.5:30911", "trustedProxies": "127.0.0.1"}) as single:
+        single.wait_ready()
+        single.create_topic("T", 1)
+        address = single.address(1, "broker-a")
+        for _ in range(2):
+            assert send(through(address, None)).code == 0
+
+        def store_hosts(language, client, *header):
+            with through(address, None, *header) as connection:
+                heartbeat = json.dumps({"clientID": f"{client}@1", "consumerDataSet": [
+                    {"groupName": "G", "subscriptionDataSet": []}]}).encode()
+                connection.send_raw(encode(Request.HEART_BEAT, {}, heartbeat).replace(
+                    b'"OTHER"', f'"{language}"'.ljust(7).encode()))
+                body = pull(connection, "T", 0, 0).body
+            places = [struct.unpack_from(">4sI", body, at + STORE_HOST_AT)
+                      for at in (0, len(body) // 2)]
+            return {f"{socket.inet_ntoa(host)}:{port}" for host, port in places}
+
+        assert store_hosts("GO", "192.168.1.2") == {"203.0.113.5:30911"}
+        assert store_hosts("GO", "10.0.0.7", V1) == {address}  # Straight from a private address.
+        assert store_hosts("GO", "127.0.3.4") == {address}
+        assert store_hosts("JAVA", "192.168.1.2") == {address}
