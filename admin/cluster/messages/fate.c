@@ -174,7 +174,9 @@ static struct verdict of_passed(const struct stored_copy *copy, const json_t *ga
         return of_filtered(copy);
     }
     if (is(gap, "kind", "givenUp")) {
-        return say(FATE_GIVEN_UP, "a skip or reset passed it at %s (user %s)",
+        return say(FATE_GIVEN_UP,
+                   "a skip or reset passed it at %s (user %s); a running listener may still have "
+                   "finished it",
                    moment(json_member_number(gap, "time")).text, user_of(gap));
     }
     if (is(gap, "kind", "overtaken")) {
@@ -297,6 +299,15 @@ static const struct stored_copy *end_of_series(const struct fate_facts *facts,
     return latest == NULL ? &facts->original : latest;
 }
 
+static json_int_t first_copy_time(const struct fate_facts *facts)
+{
+    json_int_t first_ms = INT64_MAX;
+    for (size_t i = 0; i < facts->copy_count; i++) {
+        first_ms = i64_min(first_ms, time_of(&facts->copies[i]));
+    }
+    return first_ms;
+}
+
 static bool reads_retries(const struct fate_facts *facts)
 {
     return has(facts->original.trail, "pops") || has(facts->retry_trail, "subscribes");
@@ -329,15 +340,16 @@ static struct verdict of_copy(const struct fate_facts *facts, const struct store
     struct verdict verdict = is_original       ? of_queued(copy)
                              : is_letter(copy) ? of_letter(copy)
                                                : of_retry(copy);
-    json_int_t deleted_ms =
-        i64_max(facts->deleted_until_ms, json_member_number(trail, "copiesDeleted"));
+    if (verdict.fate == FATE_FINISHED && has(trail, "dropsFailures") && !has(trail, "pops")) {
+        return say(FATE_UNKNOWN, "the group has no retry queues, so a failure leaves no record");
+    }
     if ((verdict.fate == FATE_FINISHED || verdict.fate == FATE_GIVEN_UP) &&
-        time_of(copy) <= deleted_ms) {
+        time_of(copy) <= facts->deleted_until_ms) {
         return say(FATE_UNKNOWN, "retries or dead letters of that time have been deleted");
     }
     if (!is_original && (verdict.fate == FATE_DEAD_LETTER || verdict.fate == FATE_GIVEN_UP) &&
-        time_of(copy) <= json_member_number(trail, "rewound")) {
-        return say(FATE_UNKNOWN, "it had failed, and then a reset may have delivered it again");
+        first_copy_time(facts) <= json_member_number(trail, "rewound")) {
+        return say(FATE_UNKNOWN, "it had failed, and then the group may have read it anew");
     }
     if (!is_original && verdict.fate == FATE_RETRYING && !reads_retries(facts) &&
         json_member_number(copy->message, "reconsumeTimes") == 0) {
@@ -408,10 +420,11 @@ struct verdict fate_judge(const struct fate_facts *facts)
     struct verdict verdict = facts->original.message != NULL ? of_message(facts)
                              : facts->transaction != NULL    ? of_transaction(facts->transaction)
                                                              : of_nothing(facts);
-    if (verdict.fate == FATE_ROLLED_BACK && facts->deleted_until_ms > 0 &&
+    if ((verdict.fate == FATE_ROLLED_BACK || verdict.remedy == REMEDY_TXN_COMMIT) &&
+        facts->deleted_until_ms > 0 &&
         json_member_number(facts->transaction, "storedTime") <= facts->deleted_until_ms) {
-        verdict =
-            say(FATE_UNKNOWN, "one attempt was rolled back, but a later one may have been deleted");
+        verdict = say(FATE_UNKNOWN,
+                      "one attempt was not committed, but a later one may have been deleted");
     }
     // What is under way needs nobody, whatever else there may be.
     return facts->trouble == NULL || verdict_is_under_way(&verdict)

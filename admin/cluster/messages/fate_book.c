@@ -230,6 +230,8 @@ static void note_filled(struct reading *reading, struct page *page, enum shelf s
     }
     int64_t *until_ms = &reading->book->deleted_until_ms[shelf];
     *until_ms = i64_max(*until_ms, json_member_number(trail, "deletedUntil"));
+    until_ms = &reading->book->deleted_until_ms[LETTERS];
+    *until_ms = i64_max(*until_ms, json_member_number(trail, "copiesDeleted"));
     json_decref(trail);
 }
 
@@ -380,7 +382,8 @@ static bool is_copy(const json_t *row, const json_t *message)
     const char *bare = strrchr(topic, '%');
     return strcmp(json_member_word(row, "keys"), json_member_word(message, "keys")) == 0 &&
            (origin[0] == '\0' || strcmp(origin, topic) == 0 ||
-            strcmp(origin, origin_of(message)) == 0 ||
+            (strcmp(origin, origin_of(message)) == 0 &&
+             json_member_number(row, "storeTime") >= json_member_number(message, "storeTime")) ||
             (bare != NULL && strcmp(origin, bare + 1) == 0));
 }
 
@@ -495,6 +498,12 @@ static const json_t *find(struct reading *reading, const char *name, json_t *row
     if (id[0] != '\0') {
         hidden = json_object_get(book->hidden, id);
         find_visible(reading, id, rows);
+        for (size_t i = json_array_size(rows); i-- > 0;) { // A reused message keeps its id.
+            if (strcmp(json_member_word(json_array_get(rows, i), "keys"),
+                       json_member_word(named, "keys")) != 0) {
+                json_array_remove(rows, i);
+            }
+        }
     } else if (code != CLI_NOT_FOUND && hidden == NULL) {
         *reading->trouble =
             (struct trouble){"the message at that place was not read, or has no id"};
@@ -515,6 +524,24 @@ static bool has_twins(const json_t *rows)
     return found;
 }
 
+/* Messages with one key and different tags may be attempts, or different events. `by_tag` has the
+ * fate that speaks for each tag. */
+static void doubt_other_tags(const json_t *by_tag, struct trouble *trouble)
+{
+    const char *tag;
+    const json_t *value;
+    json_object_foreach((json_t *)by_tag, tag, value)
+    {
+        enum fate fate = (enum fate)json_integer_value(value);
+        if (fate != FATE_FINISHED && fate != FATE_NOT_WANTED) {
+            (void)snprintf(
+                trouble->text, sizeof trouble->text,
+                "one message with this key is finished, but that with the tag %.100s is: %s", tag,
+                fate_name(fate));
+        }
+    }
+}
+
 struct verdict fate_of_name(struct fate_book *book, const char *name, size_t *visible)
 {
     struct trouble trouble = book->trouble;
@@ -524,6 +551,7 @@ struct verdict fate_of_name(struct fate_book *book, const char *name, size_t *vi
     struct fate_facts facts = {.deleted_until_ms = book->deleted_until_ms[ORIGINALS],
                                .since_ms = book->scope.since_ms};
     struct verdict best = {.fate = FATES};
+    json_t *by_tag = json_object();
     *visible = json_array_size(rows);
     for (size_t i = 0; i < *visible + json_array_size(hidden); i++) {
         const json_t *row =
@@ -539,7 +567,16 @@ struct verdict fate_of_name(struct fate_book *book, const char *name, size_t *vi
                                          verdict.fate == FATE_ROLLED_BACK)) {
             best = verdict;
         }
+        const json_t *known = json_object_get(by_tag, json_member_word(row, "tag"));
+        if (i < *visible && (known == NULL || verdict.fate < json_integer_value(known))) {
+            json_object_set_new_nocheck(by_tag, json_member_word(row, "tag"),
+                                        json_integer(verdict.fate));
+        }
     }
+    if (best.fate == FATE_FINISHED) {
+        doubt_other_tags(by_tag, &trouble);
+    }
+    json_decref(by_tag);
     if (best.remedy != REMEDY_NONE && best.fate != FATE_NOT_WANTED && has_twins(rows)) {
         trouble =
             (struct trouble){"it is stored twice with one id, and one of the two may be finished"};

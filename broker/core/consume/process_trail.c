@@ -107,6 +107,8 @@ static void put_group(struct inquiry *inquiry, const struct topic *topic)
     json_member_bool(json, "subscribes",
                      inquiry->row != NULL ||
                          (members != NULL && client_group_subscription(members, topic->node.key)));
+    const struct group *group = machine_group_find(broker->machine, inquiry->group);
+    json_member_bool(json, "dropsFailures", group != NULL && group->config.retry_queue_count <= 0);
     json_member_bool(json, "connected", members != NULL);
     json_member_bool(
         json, "holdsLocks",

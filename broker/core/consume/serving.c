@@ -69,6 +69,21 @@ void serving_note(struct broker *broker, struct slice group, struct slice topic)
     (void)note(broker, group, topic);
 }
 
+/* A filter that the trail lacks may be gone after the pause. A full trail ends this exception. */
+static bool is_news(const struct broker *broker, const struct subscription_row *row,
+                    const struct operation_fetch *fetch)
+{
+    if (row == NULL) {
+        return trails_have_room(broker->machine) && group_name_valid(fetch->group);
+    }
+    bool news = row->trail.filter_count < FILTERS_MAX;
+    for (uint32_t i = 0; news && i < row->trail.filter_count; i++) {
+        const char *known = row->trail.filters[i].expression;
+        news = known[0] != '\0' && !slice_equals_text(fetch->expression, known);
+    }
+    return news;
+}
+
 void serving_note_fetch(struct broker *broker, struct slice group, const struct queue *queue,
                         const struct message_filter *filter, int64_t start)
 {
@@ -84,7 +99,8 @@ void serving_note_fetch(struct broker *broker, struct slice group, const struct 
     const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
     struct buf *entry;
     if ((members == NULL || members->message_model != MODEL_BROADCASTING) &&
-        take_turn(broker, &traffic_progress(&broker->traffic, group, queue)->fetch_proposed_ms) &&
+        (take_turn(broker, &traffic_progress(&broker->traffic, group, queue)->fetch_proposed_ms) ||
+         is_news(broker, row, &fetch)) &&
         proposer_begin(&broker->proposer,
                        OPERATION_SIZE_ABOUT + group.size + topic.size + fetch.expression.size,
                        &entry) == STATUS_OK) {

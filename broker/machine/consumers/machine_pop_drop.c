@@ -89,7 +89,7 @@ static void note_given_up(struct machine *machine, const struct pop_place *place
         for (; at < offsets.size && (int64_t)le64_get(offsets.data + at) == to; at += 8) {
             to++;
         }
-        trail_note_dropped(machine, place->group, queue, GAP_GIVEN_UP, from, to < end ? to : end);
+        trail_note_dropped(machine, place->group, queue, GAP_OVERTAKEN, from, to < end ? to : end);
     }
 }
 

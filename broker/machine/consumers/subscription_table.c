@@ -13,9 +13,11 @@
  */
 #include "broker/machine/consumers/subscription_table.h"
 
+#include "broker/machine/consumers/offset_row.h"
 #include "broker/machine/items/name_lists.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/min_max.h"
 #include "common/base/scoped.h"
 #include "common/remoting/names.h"
 
@@ -76,6 +78,10 @@ struct subscription_row *trail_row_begin(struct machine *machine, struct slice g
         topic_find(machine, topic) != NULL && table->range_count + count <= OFFSETS_TOTAL_MAX) {
         const struct key key = key_of(group, topic);
         row = add(table, key_slice(&key));
+        // A group of this name may have read the topic before, and left dead letters.
+        if (offset_row_find(machine, group, topic) == NULL) {
+            row->trail.rewound_ms = u64_max(machine->meta.clock_ms, 1) - 1;
+        }
         subscription_touch(machine, row);
     }
     return row != NULL && subscription_grow(machine, row, count) ? row : NULL;

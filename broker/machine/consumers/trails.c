@@ -7,6 +7,11 @@
 
 #include <stdlib.h>
 
+bool trails_have_room(const struct machine *machine)
+{
+    return machine->subscriptions.range_count < OFFSETS_TOTAL_MAX;
+}
+
 int64_t trail_reached(const struct subscription_row *row, int32_t queue_id)
 {
     return row == NULL || (uint32_t)queue_id >= row->queue_count ? -1

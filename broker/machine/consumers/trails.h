@@ -52,13 +52,16 @@ struct trail {
     struct gap *gaps; /* By queue and offset. They do not overlap. */
     struct used_filter *filters; /* The latest first. */
     uint64_t forgotten_ms;       /* Until then, a filter that is no longer listed was in use. */
-    uint64_t rewound_ms;         /* When an operator last moved the group back. */
+    uint64_t rewound_ms;         /* When the group last went back, or began anew. */
     uint64_t copies_deleted_ms;  /* When its retry topic or dead-letter topic was last deleted. */
 };
 
 /* The row's trail may precede its subscription. Returns NULL if there is neither. */
 struct subscription_row *trail_row_find(const struct machine *machine, struct slice group,
                                         struct slice topic);
+
+/* Whether another trail fits within the bound of all. */
+bool trails_have_room(const struct machine *machine);
 
 /* The highest offset that the group has reached in a queue, or -1 if its trail there has not begun.
  * Accepts NULL. */

@@ -10,7 +10,8 @@
  *                range of one queue. A run must continue its queue's history or, with
  *                `replaces_runs`, replace whole runs. Any other run is ignored.
  *   DISCARD      Deletes the oldest messages of queues of topic `id`. `data`: for each queue, its
- *                u32 id and u64 new first offset.
+ *                u32 id and u64 new first offset. From level 8 on, a purge's first item has the
+ *                id DISCARD_TIME_ID and the latest store time of the deleted messages.
  *   RUN_SWEEP    Forgets runs whose messages are all deleted. `data`: for each run, u64 topic id,
  *                u32 queue and u64 end offset.
  *   PACK_FORGET  Forgets the pack `id` if it has no runs. Its object may be deleted afterwards.
@@ -31,6 +32,7 @@
 enum {
     HISTORY_PREFIX_SIZE = 24,
     DISCARD_ITEM_SIZE = 12,
+    DISCARD_TIME_ID = -1,
     EVICT_ITEM_SIZE = 29,
     SWEEP_ITEM_SIZE = 20
 };

@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import time
 
 import pytest
 
@@ -31,15 +32,15 @@ class Shop:
                                         **properties})
         return message_position(self.leader.send(fields, b"10 EUR").fields["msgId"])
 
-    def pull(self, topic, offset):
+    def pull(self, topic, offset, tags="paid"):
         """Returns the offset at which to go on."""
         return int(call(self.leader, Request.PULL_MESSAGE, expect=None, consumerGroup="ledger",
                         topic=topic, queueId=0, queueOffset=offset, maxMsgNums=32, sysFlag=4,
-                        commitOffset=0, subscription="paid" if topic == "Pay" else "*",
+                        commitOffset=0, subscription=tags if topic == "Pay" else "*",
                         ).fields["nextBeginOffset"])
 
-    def consume(self, topic, offset, until):
-        wait_for(f"{topic}@{until}", lambda: self.pull(topic, offset) >= until)
+    def consume(self, topic, offset, until, tags="paid"):
+        wait_for(f"{topic}@{until}", lambda: self.pull(topic, offset, tags) >= until)
         call(self.leader, Request.UPDATE_CONSUMER_OFFSET, consumerGroup="ledger", topic=topic,
              queueId=0, commitOffset=until)
 
@@ -142,18 +143,20 @@ def test_popped_messages(shop):
     shop.cluster.cli("offset", "skip", "-g", "ledger", "Pay/broker-a/0@2")
     assert list(shop.fates(*keys).values()) == ["in flight", "finished", "given up", "waiting"]
     shop.cluster.cli("offset", "reset", "-g", "ledger", "-T", "Pay", "--latest")
-    assert list(shop.fates(*keys).values()) == ["given up", "finished", "given up", "given up"]
+    assert list(shop.fates(*keys).values()) == ["unknown", "finished", "given up", "given up"]
 
 
 def test_no_message_takes_the_fate_of_another(shop):
     cluster = shop.cluster
     at = [shop.send(key, UNIQ_KEY=unique) for key, unique in (
         ("first", "REUSED"), ("second", "REUSED"), ("twin", "TWIN"), ("twin", "TWIN"))]
+    shop.pull("Pay", 0)
     shop.fail(at[0], -1)
     shop.fail(at[2], -1)
     shop.consume("Pay", 0, 4)
     assert list(shop.fates("first", "second", "twin").values()) == [
         "dead letter", "finished", "unknown"]
+    assert shop.fates("broker-a:0:0") == {"broker-a:0:0": "dead letter"}
     cluster.cli("offset", "reset", "-g", "ledger", "-T", "Pay", "--earliest")
     assert shop.fates("first") == {"first": "unknown"}
     shop.consume("Pay", 0, 0)
@@ -163,6 +166,7 @@ def test_no_message_takes_the_fate_of_another(shop):
 
 
 def test_a_forwarded_message_keeps_its_dead_letter_until_a_purge(shop):
+    shop.pull("Pay", 0)
     shop.fail(shop.send("forwarded", RETRY_TOPIC="Upstream"), -1)
     shop.consume("Pay", 0, 1)
     assert shop.fates("forwarded") == {"forwarded": "dead letter"}
@@ -172,6 +176,44 @@ def test_a_forwarded_message_keeps_its_dead_letter_until_a_purge(shop):
     shop.send("done")
     shop.consume("Pay", 1, 3)
     assert list(shop.fates("later", "done").values()) == ["dead letter", "finished"]
+
+
+def test_a_purge_of_old_letters_leaves_later_payments_known(shop):
+    shop.pull("Pay", 0)
+    shop.fail(shop.send("old"), -1)
+    failed = time.time()
+    wait_for("a later store time", lambda: time.time() > failed + 0.01)
+    shop.send("today")
+    shop.consume("Pay", 0, 2)
+    shop.cluster.cli("topic", "purge", "%DLQ%ledger", "--all")
+    assert list(shop.fates("old", "today").values()) == ["unknown", "finished"]
+
+
+def test_a_finished_event_does_not_speak_for_one_with_another_tag(shop):
+    shop.pull("Pay", 0, "*")
+    shop.send("order", "created")
+    shop.fail(shop.send("order"), -1)
+    shop.consume("Pay", 0, 2, "*")
+    assert "dead letter" in shop.rows("order", status=INCOMPLETE)["order"]["detail"]
+
+
+def test_a_group_that_began_anew_is_not_told_to_replay(shop):
+    shop.pull("Pay", 0)
+    shop.fail(shop.send("paid"), -1)
+    shop.consume("Pay", 0, 1)
+    shop.cluster.cli("group", "delete", "ledger", "-y")
+    shop.cluster.cli("group", "create", "ledger")
+    shop.consume("Pay", 0, 1)
+    assert shop.fates("paid") == {"paid": "unknown"}
+
+
+def test_a_filter_that_was_used_once_is_recorded(shop):
+    shop.send("first")
+    shop.consume("Pay", 0, 1)
+    shop.send("dropped")
+    shop.consume("Pay", 1, 2, "other")
+    shop.pull("Pay", 2)
+    assert shop.fates("dropped")["dropped"] in ("unknown", "not wanted")
 
 
 def test_what_cannot_be_known_is_never_finished_or_missing(shop):

@@ -135,6 +135,9 @@ static void note_changes(const struct machine *machine, const struct operation *
     } else if (evicts || operation->type == OPERATION_DISCARD) {
         const struct topic *topic = machine_topic_by_id(machine, history->id);
         for (size_t at = 0; at < data.size; at += evicts ? EVICT_ITEM_SIZE : DISCARD_ITEM_SIZE) {
+            if ((int32_t)le32_get(data.data + at) == DISCARD_TIME_ID) {
+                continue;
+            }
             note(topic,
                  (struct change){evicts ? CHANGE_EVICTED : CHANGE_DISCARDED,
                                  .queue_id = (int32_t)le32_get(data.data + at),

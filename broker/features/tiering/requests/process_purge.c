@@ -5,6 +5,7 @@
 #include "broker/features/tiering/requests/topic_growth.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/machine/state/feature.h"
+#include "common/base/min_max.h"
 #include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/json_text.h"
 #include "common/remoting/names.h"
@@ -20,6 +21,7 @@ struct purge {
     int64_t before_ms; /* Messages stored before this time are purged; negative: all messages. */
     bool dry_run;
     uint64_t messages;
+    uint64_t last_ms; /* The latest store time among them. */
     uint64_t remaining;
     uint64_t waiting; /* The number of delayed and half messages, which a purge leaves in place. */
 };
@@ -90,6 +92,7 @@ static void plan_queue(struct machine *machine, const struct queue *queue, struc
     if (status == STATUS_OK) {
         ASSERT(front > queue->offset_first && front <= queue->offset_next);
         purge->messages += (uint64_t)(front - queue->offset_first);
+        purge->last_ms = u64_max(purge->last_ms, last.store_time_ms);
         buf_put_le32(data, (uint32_t)queue->id);
         buf_put_le64(data, (uint64_t)front);
         discard->horizon = last.position >= discard->horizon ? last.position + 1 : discard->horizon;
@@ -102,14 +105,22 @@ static bool attempt_purge(struct broker *broker, void *context)
     const struct topic *topic = machine_topic_find(broker->machine, name_slice(&purge->topic));
     struct operation_history discard = {.id = topic == NULL ? 0 : topic->id};
     struct buf data = {0};
-    purge->messages = purge->remaining = purge->waiting = 0;
+    bool dated = machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS);
+    purge->messages = purge->last_ms = purge->remaining = purge->waiting = 0;
+    if (dated) {
+        buf_put_le32(&data, (uint32_t)DISCARD_TIME_ID);
+        buf_put_le64(&data, 0);
+    }
     for (uint32_t i = 0; topic != NULL && i < topic->queue_count; i++) {
         plan_queue(broker->machine, &topic->queues[i], purge, &discard, &data);
     }
     enum status status =
         topic == NULL ? STATUS_TOPIC_UNKNOWN : machine_index_status(broker->machine);
-    bool proposes = status == STATUS_OK && !purge->dry_run && data.size > 0;
+    bool proposes = status == STATUS_OK && !purge->dry_run && purge->messages > 0;
     if (proposes) {
+        if (dated) {
+            le64_put(data.data + 4, purge->last_ms);
+        }
         discard.data = buf_slice(&data);
         status = history_propose(broker, OPERATION_DISCARD, &discard,
                                  &(struct waiter){.done = on_purged, .context = purge});

@@ -278,6 +278,13 @@ static struct eviction eviction_of(const uint8_t *item, size_t size)
                                    le64_get(rest + 1), le64_get(rest + 9)};
 }
 
+static uint64_t purged_until_ms(const struct machine *machine, struct slice items)
+{
+    return items.size > 0 && (int32_t)le32_get(items.data) == DISCARD_TIME_ID
+               ? le64_get(items.data + 4)
+               : machine->meta.clock_ms;
+}
+
 static enum status discard_front(struct machine *machine, const struct operation_history *discard,
                                  size_t item_size, struct operation_result *result)
 {
@@ -299,8 +306,10 @@ static enum status discard_front(struct machine *machine, const struct operation
             return STATUS_STALE;
         }
         // A purge is no loss, but machine_deleted_until_ms() needs its time.
-        uint64_t until_ms =
-            machine_has(machine, CAPABILITY_SUBSCRIPTIONS) ? machine->meta.clock_ms : 0;
+        uint64_t until_ms = machine_has(machine, CAPABILITY_SUBSCRIPTIONS)
+                                ? u64_max(topic_last_eviction(topic).last_ms,
+                                          purged_until_ms(machine, discard->data))
+                                : 0;
         topic_history_change(machine, topic)->last_eviction =
             (struct eviction){NO_LOSS, 0, until_ms};
     }
