@@ -341,6 +341,7 @@ void group_on_pending(struct listener *listener)
     count_bytes(client, connection_bytes_of(options.tls != NULL));
     client->channel = broker_channel_open(&host->broker, conn, conn_peer(conn));
     client->conn = conn;
+    follow_alias(host); // The first tick may be yet to come.
     if (host->broker.store_alias.address != 0) {
         client->channel->dialed = conn_dialed_address(conn);
     }
