@@ -2,10 +2,10 @@
 #include "admin/cluster/health/route_health.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/cluster/requests/roll_call.h"
+#include "admin/findings/base/finding.h"
+#include "admin/findings/base/survey.h"
 #include "admin/findings/diagnosis.h"
-#include "admin/findings/finding.h"
-#include "admin/findings/of_floating.h"
-#include "admin/findings/survey.h"
+#include "admin/findings/servers/of_floating.h"
 #include "admin/format/output.h"
 #include "admin/format/output_version.h"
 

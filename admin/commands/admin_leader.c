@@ -3,7 +3,7 @@
 #include "admin/cluster/nodes/node_names.h"
 #include "admin/cluster/nodes/operations.h"
 #include "admin/cluster/replica_status.h"
-#include "admin/findings/of_record.h"
+#include "admin/findings/servers/of_record.h"
 #include "admin/format/output.h"
 
 #include <string.h>

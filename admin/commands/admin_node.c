@@ -6,7 +6,7 @@
 #include "admin/cluster/nodes/record_nodes.h"
 #include "admin/cluster/replica_status.h"
 #include "admin/cluster/requests/fan_out.h"
-#include "admin/findings/of_record.h"
+#include "admin/findings/servers/of_record.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 

@@ -2,7 +2,7 @@
 
 #include "admin/cluster/call.h"
 #include "admin/cluster/replica_status.h"
-#include "admin/findings/finding.h"
+#include "admin/findings/base/finding.h"
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"

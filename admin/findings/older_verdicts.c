@@ -1,7 +1,7 @@
 #include "admin/findings/older_verdicts.h"
 
 #include "admin/cluster/replica_status.h"
-#include "admin/findings/finding.h"
+#include "admin/findings/base/finding.h"
 #include "admin/format/output_version.h"
 
 void older_verdicts_apply(const struct cli *cli, json_t *groups, json_t *findings)

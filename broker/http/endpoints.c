@@ -1,6 +1,6 @@
 #include "broker/http/endpoints.h"
 
-#include "admin/findings/group_state.h"
+#include "admin/findings/applications/group_state.h"
 #include "admin/format/output.h"
 #include "broker/http/page_commands.h"
 #include "broker/http/views.h"

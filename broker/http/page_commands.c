@@ -2,7 +2,7 @@
 
 #include "admin/cluster/messages/message_name.h"
 #include "admin/cluster/metadata/users.h"
-#include "admin/findings/own_findings.h"
+#include "admin/findings/applications/own_findings.h"
 #include "admin/format/output.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"

@@ -110,6 +110,7 @@ LEVELS = {
                      "consume observe", "lite", "manage mirror backup"],
     "raft-glue/": ["disk", "log", "state", "wire", "replica", "net"],
     "client/": ["include", "runtime", "message net", "producer consumer pop"],
+    "admin/findings/": ["tables", "base", "applications servers"],
     "admin/": ["format", "cluster", "findings", "agent bench migrate", "commands"],
 }
 # Here one header of the parent declares the functions of many sub-folders, so includes prove

@@ -1,7 +1,7 @@
 #include "admin/commands/clients/admin_group_list.h"
 
 #include "admin/cluster/metadata/inventory.h"
-#include "admin/findings/group_state.h"
+#include "admin/findings/applications/group_state.h"
 #include "admin/format/output_version.h"
 
 #include <stdlib.h>

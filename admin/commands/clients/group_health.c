@@ -1,6 +1,6 @@
 #include "admin/commands/clients/group_health.h"
 
-#include "admin/findings/group_state.h"
+#include "admin/findings/applications/group_state.h"
 #include "admin/format/output.h"
 #include "common/base/min_max.h"
 

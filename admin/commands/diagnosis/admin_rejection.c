@@ -1,8 +1,8 @@
 /* raftmq rejection list: what the nodes and nameservers have rejected. */
 #include "admin/cluster/replica_status.h"
-#include "admin/findings/application.h"
-#include "admin/findings/rejection_judge.h"
-#include "admin/findings/survey.h"
+#include "admin/findings/applications/application.h"
+#include "admin/findings/applications/rejection_judge.h"
+#include "admin/findings/base/survey.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/remoting/codes.h"

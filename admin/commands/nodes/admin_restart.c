@@ -2,7 +2,7 @@
  * restart command, and waits until the cluster is healthy. */
 #include "admin/cluster/nodes/node_names.h"
 #include "admin/cluster/replica_status.h"
-#include "admin/findings/of_record.h"
+#include "admin/findings/servers/of_record.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
 #include "common/base/decimal.h"

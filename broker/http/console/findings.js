@@ -25,7 +25,7 @@ function show(name, value) {
 const argument = (word) => !/^(?!-)[\w%.,@|-]*$/.test(word) ? "NAME" : word.includes("|") ? `'${word}'` : word;
 
 /**
- * As in admin/findings/template.h. One pass, so evidence is never read as a template.
+ * As in admin/findings/base/template.h. One pass, so evidence is never read as a template.
  * @param {string} template @param {Evidence} evidence @param {boolean} hasCommands @returns {string}
  */
 function fill(template, evidence, hasCommands) {

@@ -4,7 +4,7 @@ import { t } from "./language.js";
 import { badge, count, duration, h, href } from "./ui.js";
 
 /**
- * The worst first, as in admin/findings/group_state.c.
+ * The worst first, as in admin/findings/applications/group_state.c.
  * @type {Record<string, [label: string, tone: Tone, meaning: string]>}
  */
 const STATES = {

@@ -133,7 +133,7 @@ class Texts(unittest.TestCase):
                          set(re.findall(r"(?m)^ {0,2}([\w.]+)=", listed)), "see zh-settings.js")
 
     def test_the_console_knows_each_state_of_a_consumer_group(self):
-        source = (CONSOLE.parents[2] / "admin/findings/group_state.c").read_text()
+        source = (CONSOLE.parents[2] / "admin/findings/applications/group_state.c").read_text()
         self.assertEqual(re.findall(r'"(\S+)": \[t', (CONSOLE / "group-health.js").read_text()),
                          re.findall(r'\] = "([a-z-]+)"', source))
 

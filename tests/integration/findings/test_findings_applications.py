@@ -554,7 +554,7 @@ class ApplicationFindings(unittest.TestCase):
     maxDiff = None
 
     def test_each_row_of_the_table_is_staged_and_translated(self):
-        table = (ROOT / "admin/findings/application_table.h").read_text()
+        table = (ROOT / "admin/findings/tables/application_table.h").read_text()
         codes = set(re.findall(r'X\(\w+, "([a-z-]+)", (?:WARNING|NOTE),', table))
         self.assertEqual(len(codes), table.count('"application"') + 1)  # next-start-fails
         # The first two need a gRPC client, and are in interop/findings. The others are in

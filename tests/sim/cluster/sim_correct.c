@@ -1,7 +1,7 @@
 #include "tests/sim/cluster/sim_correct.h"
 
-#include "admin/findings/application_judge.h"
-#include "admin/findings/finding.h"
+#include "admin/findings/applications/application_judge.h"
+#include "admin/findings/base/finding.h"
 #include "admin/format/output.h"
 #include "common/base/cluster/capability.h"
 #include "common/base/min_max.h"

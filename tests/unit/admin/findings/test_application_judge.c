@@ -1,8 +1,8 @@
 /* Observations of several servers become findings, or do not. */
 #include "tests/support/test.h"
 
-#include "admin/findings/application_judge.h"
-#include "admin/findings/finding.h"
+#include "admin/findings/applications/application_judge.h"
+#include "admin/findings/base/finding.h"
 #include "admin/format/output.h"
 #include "common/base/buf.h"
 

@@ -1,8 +1,8 @@
 /* Templates, merging and folding of findings. */
 #include "tests/support/test.h"
 
-#include "admin/findings/finding.h"
-#include "admin/findings/template.h"
+#include "admin/findings/base/finding.h"
+#include "admin/findings/base/template.h"
 #include "admin/format/output.h"
 
 static void a_template_shows_what_the_evidence_has(void **state)

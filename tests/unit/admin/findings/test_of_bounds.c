@@ -1,7 +1,7 @@
 /* From a server's use of each bound to its finding. */
 #include "tests/support/test.h"
 
-#include "admin/findings/of_bounds.h"
+#include "admin/findings/servers/of_bounds.h"
 #include "admin/format/output.h"
 #include "common/remoting/diagnosis/bounds.h"
 

@@ -2,7 +2,7 @@
 #include "tests/support/test.h"
 
 #include "admin/cluster/health/shared_settings.h"
-#include "admin/findings/of_hosts.h"
+#include "admin/findings/servers/of_hosts.h"
 #include "common/base/buf.h"
 
 /* Judge a healthy node's response with some members replaced. */

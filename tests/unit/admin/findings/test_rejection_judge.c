@@ -1,8 +1,8 @@
 /* The servers' accounts of rejections are summed up once, and become findings. */
 #include "tests/support/test.h"
 
-#include "admin/findings/finding.h"
-#include "admin/findings/rejection_judge.h"
+#include "admin/findings/applications/rejection_judge.h"
+#include "admin/findings/base/finding.h"
 #include "admin/format/output.h"
 
 static json_t *report(const char *server, const char *client, int last_ms, bool passing)
