@@ -67,7 +67,8 @@ def test_an_expired_certificate_is_named_by_a_doctor_that_verifies(site, name):
 
 def test_a_server_that_is_not_trusted_is_not_said_to_be_stopped(site):
     other = site.issue("other-ca", 90)
-    found = site.expect("certificate-untrusted", says="give its CA with --tls-trust", trust="other-ca")
+    found = site.expect("certificate-untrusted", says="give its CA with --tls-trust",
+                        trust="other-ca")
     assert "Start" not in found["remedy"]
     other.replace(site.files / "node")
     site.expect("route-unreachable", says="with --tls-trust")

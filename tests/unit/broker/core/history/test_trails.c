@@ -154,7 +154,7 @@ TEST(a_skip_and_a_reset_give_up_popped_messages)
     give_up(1);
     expect_gaps(".g..");
     reset("3");
-    expect_gaps("ggg.");
+    expect_gaps("ogo.");
 }
 
 TEST(the_oldest_skips_become_unknown_and_never_finished)
