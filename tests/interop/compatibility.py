@@ -34,7 +34,7 @@ three-node clusters. See [clients.md](clients.md) for client settings and [limit
 
 ## Client features
 
-"yes" means that a test passed, and "–" that the client lacks the feature.
+"yes" means that a test passed, and "–" that the client lacks the feature. Java 5.5.1 passes the basic tests of 5.5.0.
 
 """
 

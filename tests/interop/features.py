@@ -88,7 +88,7 @@ LACKS_NODE = {
 
 def note(client, feature, word):
     """For the table: "yes", "fails", or "–" where the client has no such thing."""
-    assert client in CLIENTS and feature in FEATURES, (client, feature)
+    assert client in (*CLIENTS, "Java 5.5.1") and feature in FEATURES, (client, feature)
     path = os.environ.get("COMPATIBILITY")
     if path:
         with open(path, "a", encoding="utf-8") as out:

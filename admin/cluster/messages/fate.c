@@ -415,16 +415,24 @@ static struct verdict of_nothing(const struct fate_facts *facts)
                                         "deleted with its topic");
 }
 
+static bool may_lack_an_attempt(const struct fate_facts *facts)
+{
+    enum { ATTEMPTS_SPAN_MS = 3600 * 1000 };
+    json_int_t stored_ms = json_member_number(facts->transaction, "storedTime");
+    json_int_t first_ms =
+        i64_max(i64_min(facts->since_ms, stored_ms), stored_ms - ATTEMPTS_SPAN_MS);
+    return facts->deleted_until_ms > 0 && first_ms <= facts->deleted_until_ms;
+}
+
 struct verdict fate_judge(const struct fate_facts *facts)
 {
     struct verdict verdict = facts->original.message != NULL ? of_message(facts)
                              : facts->transaction != NULL    ? of_transaction(facts->transaction)
                                                              : of_nothing(facts);
     if ((verdict.fate == FATE_ROLLED_BACK || verdict.remedy == REMEDY_TXN_COMMIT) &&
-        facts->deleted_until_ms > 0 &&
-        json_member_number(facts->transaction, "storedTime") <= facts->deleted_until_ms) {
-        verdict = say(FATE_UNKNOWN,
-                      "one attempt was not committed, but a later one may have been deleted");
+        may_lack_an_attempt(facts)) {
+        verdict =
+            say(FATE_UNKNOWN, "one attempt was not committed, but another may have been deleted");
     }
     // What is under way needs nobody, whatever else there may be.
     return facts->trouble == NULL || verdict_is_under_way(&verdict)

@@ -524,18 +524,19 @@ static bool has_twins(const json_t *rows)
     return found;
 }
 
-/* Messages with one key and different tags may be attempts, or different events. `by_tag` has the
- * fate that speaks for each tag. */
-static void doubt_other_tags(const json_t *by_tag, struct trouble *trouble)
+/* Messages with one key and different tags may be attempts, or different events. So a finished one
+ * speaks only for its tag. `by_tag` has the fate that speaks for each. */
+static void doubt_other_tags(const json_t *by_tag, struct verdict *verdict)
 {
     const char *tag;
     const json_t *value;
     json_object_foreach((json_t *)by_tag, tag, value)
     {
         enum fate fate = (enum fate)json_integer_value(value);
-        if (fate != FATE_FINISHED && fate != FATE_NOT_WANTED) {
+        if (fate != FATE_FINISHED && fate != FATE_NOT_WANTED && verdict->fate != FATE_UNKNOWN) {
+            verdict->fate = fate < FATE_UNKNOWN ? fate : FATE_UNKNOWN;
             (void)snprintf(
-                trouble->text, sizeof trouble->text,
+                verdict->detail, sizeof verdict->detail,
                 "one message with this key is finished, but that with the tag %.100s is: %s", tag,
                 fate_name(fate));
         }
@@ -561,6 +562,7 @@ struct verdict fate_of_name(struct fate_book *book, const char *name, size_t *vi
             i < *visible
                 ? fate_of_message(book, row)
                 : fate_judge(&(struct fate_facts){.deleted_until_ms = facts.deleted_until_ms,
+                                                  .since_ms = facts.since_ms,
                                                   .transaction = is_half ? row : NULL,
                                                   .original.message = is_half ? NULL : row});
         if (verdict.fate < best.fate || (verdict.fate == best.fate && best.remedy == REMEDY_NONE &&
@@ -568,13 +570,17 @@ struct verdict fate_of_name(struct fate_book *book, const char *name, size_t *vi
             best = verdict;
         }
         const json_t *known = json_object_get(by_tag, json_member_word(row, "tag"));
-        if (i < *visible && (known == NULL || verdict.fate < json_integer_value(known))) {
+        // A sender that rolls back does not expect a delivery. An older broker lists no tag.
+        bool counts =
+            !is_half || (json_object_get(row, "tag") != NULL &&
+                         (verdict.fate != FATE_ROLLED_BACK || verdict.remedy != REMEDY_NONE));
+        if (counts && (known == NULL || verdict.fate < json_integer_value(known))) {
             json_object_set_new_nocheck(by_tag, json_member_word(row, "tag"),
                                         json_integer(verdict.fate));
         }
     }
     if (best.fate == FATE_FINISHED) {
-        doubt_other_tags(by_tag, &trouble);
+        doubt_other_tags(by_tag, &best);
     }
     json_decref(by_tag);
     if (best.remedy != REMEDY_NONE && best.fate != FATE_NOT_WANTED && has_twins(rows)) {

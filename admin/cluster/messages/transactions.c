@@ -70,6 +70,7 @@ static json_t *call(struct cli *cli, const struct broker_data *broker,
     for (size_t i = 0; cli->hides_messages && i < json_array_size(page); i++) {
         // Keys are message content, which this user may not see.
         json_object_del(json_array_get(page, i), "keys");
+        json_object_del(json_array_get(page, i), "tag");
     }
     cli_reply_close(&reply);
     return answer;

@@ -550,7 +550,7 @@ void application_judge(const struct application_facts *facts, json_t *findings)
     for (size_t i = 0; i < json_array_size(facts->reports); i++) {
         gather(&judge, json_array_get(facts->reports, i));
     }
-    rejections_judge(facts->reports, findings);
+    bool degraded = findings_have_problem(findings);
     for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
         if (is_denial(kind)) {
             judge.subjects[kind] = split_by_user(judge.subjects[kind]);
@@ -563,6 +563,7 @@ void application_judge(const struct application_facts *facts, json_t *findings)
     }
     conclude(&judge, OBSERVED_TRANSACTIONS_CONTRADICTED, judge.unproven,
              FINDING_TRANSACTIONS_UNPROVEN, findings);
+    rejections_judge(facts->reports, degraded, findings);
     for (enum observation_kind kind = 0; kind < OBSERVATION_KINDS; kind++) {
         json_decref(judge.subjects[kind]);
     }

@@ -150,6 +150,19 @@ static const char *advice_for(const json_t *row)
     return "other";
 }
 
+/* Consumers that disagree about their subscriptions are rejected for that, now and then. */
+static bool is_explained(const json_t *row, const json_t *findings)
+{
+    bool explained = false;
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *finding = json_array_get(findings, i);
+        explained |= finding_has_code(finding, FINDING_SUBSCRIPTIONS_DIFFER) &&
+                     strcmp(json_member_word(json_object_get(finding, "evidence"), "group"),
+                            json_member_word(row, "group")) == 0;
+    }
+    return explained;
+}
+
 static void judge_starts(const json_t *report, json_t *findings)
 {
     size_t i;
@@ -165,17 +178,17 @@ static void judge_starts(const json_t *report, json_t *findings)
     }
 }
 
-void rejections_judge(const json_t *reports, json_t *findings)
+void rejections_judge(const json_t *reports, bool degraded, json_t *findings)
 {
     json_t *rows = rejections_merge(reports);
-    bool degraded = findings_have_problem(findings);
     size_t counts[2] = {0}; // Notes have a limit of their own, so that they hide no warning.
     json_int_t omitted = 0;
     size_t i;
     json_t *row;
     json_array_foreach(rows, i, row)
     {
-        if (degraded && json_is_true(json_object_get(row, "passing"))) {
+        if (json_is_true(json_object_get(row, "passing")) &&
+            (degraded || is_explained(row, findings))) {
             continue;
         }
         if (counts[json_is_true(json_object_get(row, FINDING_TENTATIVE))]++ >=

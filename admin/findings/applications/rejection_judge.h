@@ -3,13 +3,15 @@
 #define ADMIN_FINDINGS_APPLICATIONS_REJECTION_JUDGE_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 /* Returns a new array with a row for each kind of rejection in the reports (observations.h), the
  * latest first. A row sums up all servers, and lists them as `servers`. A report's own `server`
  * counts for observations that name none. */
 json_t *rejections_merge(const json_t *reports);
 
-/* Adds `requests-rejected` and `next-start-fails`. `findings` should have those of the cluster. */
-void rejections_judge(const json_t *reports, json_t *findings);
+/* Adds `requests-rejected` and `next-start-fails`. `findings` should have all others, and
+ * `degraded` says that the cluster itself has a problem. */
+void rejections_judge(const json_t *reports, bool degraded, json_t *findings);
 
 #endif

@@ -93,7 +93,8 @@ void serving_note_fetch(struct broker *broker, struct slice group, const struct 
         group, topic, queue->id, start, filter->sql != NULL, slice_text(filter->expression)};
     if ((trail_has_filter(row, fetch.sql, fetch.expression) &&
          (start < 0 || start == trail_reached(row, queue->id))) ||
-        !machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS) || group_is_system(group)) {
+        !machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS) || group_is_system(group) ||
+        machine_gate(broker->machine) != STATUS_OK) {
         return;
     }
     const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);

@@ -112,6 +112,7 @@ void outcome_put(const struct broker *broker, const struct principal *reader, in
     if (access_allows_topic(broker, reader, code, ACL_READ, half->topic)) {
         json_member_text(json, "messageId", property(half, PROPERTY_UNIQUE_KEY));
         json_member_text(json, "keys", property(half, PROPERTY_KEYS));
+        json_member_text(json, "tag", property(half, PROPERTY_TAGS));
     }
     json_member_text(json, "state",
                      slice_text(record->outcome == OUTCOME_COMMITTED ? "committed" : "rolledback"));

@@ -93,6 +93,7 @@ static void take_unknown(struct broker *broker, const struct request *request,
             respondents_on_unknown(broker, half->position);
         } else if (half != NULL) {
             check_delays_note_unknown(&broker->txn->check_delays, half);
+            respondents_on_senders_word(broker, end->producer_group);
         }
     } else if (request->channel->via == NULL) {
         struct command oneway = *request->command;

@@ -93,6 +93,7 @@ static void put_transaction(struct broker *broker, const struct listing *listing
     if (access_allows_topic(broker, &listing->principal, listing->to.code, ACL_READ, half->topic)) {
         put_property(json, "messageId", half, PROPERTY_UNIQUE_KEY);
         put_property(json, "keys", half, PROPERTY_KEYS);
+        put_property(json, "tag", half, PROPERTY_TAGS);
     }
     json_member_text(json, "state", slice_text(state_name(transaction->state)));
     json_member_int(json, "attempts", transaction->attempts);

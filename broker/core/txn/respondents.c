@@ -236,6 +236,12 @@ bool respondents_send_unregistered(const struct broker *broker,
                broker->settings->finding_delay_ms;
 }
 
+void respondents_on_senders_word(struct broker *broker, struct slice group)
+{
+    const struct mishap_event event = event_about(OBSERVED_COMMITS_MISSING, group);
+    mishaps_forget(&broker->mishaps, &event);
+}
+
 void respondents_on_result(struct broker *broker, const struct operation *operation,
                            const struct operation_result *result)
 {
@@ -244,8 +250,6 @@ void respondents_on_result(struct broker *broker, const struct operation *operat
     } else if (operation->type == OPERATION_END && operation->end.from_check) {
         on_response(broker, &operation->end);
     } else if (operation->type == OPERATION_END) {
-        const struct mishap_event event =
-            event_about(OBSERVED_COMMITS_MISSING, operation->end.producer_group);
-        mishaps_forget(&broker->mishaps, &event);
+        respondents_on_senders_word(broker, operation->end.producer_group);
     }
 }

@@ -32,6 +32,9 @@ struct check_candidate respondents_pick(struct broker *broker,
 /* The leader calls this when a check-back gets the response "unknown", which is not logged. */
 void respondents_on_unknown(struct broker *broker, uint64_t position);
 
+/* Notes that a sender of this producer group has reported an outcome, or "unknown". */
+void respondents_on_senders_word(struct broker *broker, struct slice group);
+
 /* Learns from an applied operation who sends to which topic, and which check-backs have a response.
  * The log also shows the requests that went through other replicas. */
 void respondents_on_result(struct broker *broker, const struct operation *operation,

@@ -965,7 +965,7 @@ export const CLAUSES = {
   "one message with this key is finished, but that with the tag {} is: {}": "此 Key 的一条消息已完成，但 Tag 为 {0} 的消息是：{1}",
   "a gRPC producer needs its Telemetry stream": "gRPC 生产者需要保持 Telemetry 流",
   "parked: producers of its group send, but none has registered for checks": "已挂起：该组的生产者仍在发送，但都未注册接收回查",
-  "one attempt was not committed, but a later one may have been deleted": "一次尝试未提交，但之后的尝试可能已被删除",
+  "one attempt was not committed, but another may have been deleted": "一次尝试未提交，但另一次尝试可能已被删除",
   "retry {} is due at {}": "第 {0} 次重试将于 {1} 进行",
   "it is due at {}": "将于 {0} 投递",
   "the group's progress there was not read": "未能读取该组在此处的进度",

@@ -1,5 +1,6 @@
 /* Consumer groups: create, change, delete. */
 #include "broker/machine/consumers/reader_items.h"
+#include "broker/machine/consumers/subscription_table.h"
 #include "broker/machine/machine_internal.h"
 #include "common/remoting/attributes/group_attributes.h"
 
@@ -33,6 +34,8 @@ static void group_put(struct machine *machine, struct group *group,
             return;
         }
         group = group_new(machine, machine->meta.next_id++, &name);
+    } else if (group->config.retry_queue_count <= 0) {
+        trails_note_copies_lost(machine, put->config.name);
     }
     config_set(group, &put->config);
     if (!list_linked(&group->dirty)) {

@@ -17,7 +17,6 @@
 #include "broker/machine/items/name_lists.h"
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/state/feature.h"
-#include "common/base/min_max.h"
 #include "common/base/scoped.h"
 #include "common/remoting/names.h"
 
@@ -78,9 +77,8 @@ struct subscription_row *trail_row_begin(struct machine *machine, struct slice g
         topic_find(machine, topic) != NULL && table->range_count + count <= OFFSETS_TOTAL_MAX) {
         const struct key key = key_of(group, topic);
         row = add(table, key_slice(&key));
-        // A group of this name may have read the topic before, and left dead letters.
         if (offset_row_find(machine, group, topic) == NULL) {
-            row->trail.rewound_ms = u64_max(machine->meta.clock_ms, 1) - 1;
+            trail_note_anew(machine, row);
         }
         subscription_touch(machine, row);
     }
@@ -147,17 +145,22 @@ void subscription_delete(struct machine *machine, struct subscription_row *row)
     }
 }
 
-void subscriptions_delete_topic(struct machine *machine, struct topic *topic)
+void trails_note_copies_lost(struct machine *machine, struct slice group)
 {
-    struct slice name = topic->node.key;
-    const struct list *rows =
-        topic_is_retry(name) || topic_is_dead_letter(name)
-            ? name_lists_find(&machine->subscriptions.by_group, topic_group(name))
-            : NULL;
+    const struct list *rows = name_lists_find(&machine->subscriptions.by_group, group);
     for (const struct list *at = rows; rows != NULL && (at = at->next) != rows;) {
         struct subscription_row *row = CONTAINER_OF(at, struct subscription_row, same_group);
         row->trail.copies_deleted_ms = machine->meta.clock_ms;
         subscription_touch(machine, row);
+    }
+}
+
+void subscriptions_delete_topic(struct machine *machine, struct topic *topic)
+{
+    struct slice name = topic->node.key;
+    const struct list *rows;
+    if (topic_is_retry(name) || topic_is_dead_letter(name)) {
+        trails_note_copies_lost(machine, topic_group(name));
     }
     while ((rows = name_lists_find(&machine->subscriptions.by_topic, topic->node.key)) != NULL) {
         subscription_delete(machine, CONTAINER_OF(rows->next, struct subscription_row, same_topic));

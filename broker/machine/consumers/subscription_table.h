@@ -38,6 +38,11 @@ void subscription_touch(struct machine *machine, struct subscription_row *row);
 /* Gives the row at least `count` ranges. Returns false if all rows together have too many. */
 bool subscription_grow(struct machine *machine, struct subscription_row *row, uint32_t count);
 
+/* Records that a group of this name may have read the topic before, and left dead letters. */
+void trail_note_anew(const struct machine *machine, struct subscription_row *row);
+/* Records that the group's failures until now may have left no retry or dead letter. */
+void trails_note_copies_lost(struct machine *machine, struct slice group);
+
 void subscriptions_delete_topic(struct machine *machine, struct topic *topic);
 void subscriptions_delete_group(struct machine *machine, struct slice group);
 enum status subscription_load(struct machine *machine, struct slice key, struct slice value);

@@ -154,17 +154,38 @@ void trail_note_start(struct machine *machine, struct slice group, const struct 
     *reached = offset;
 }
 
+void trail_note_anew(const struct machine *machine, struct subscription_row *row)
+{
+    row->trail.rewound_ms = u64_max(machine->meta.clock_ms, 1) - 1; // A copy may follow at once.
+}
+
+static bool has_begun(const struct subscription_row *row)
+{
+    bool begun = false;
+    for (uint32_t id = 0; row != NULL && !begun && id < row->queue_count; id++) {
+        begun = row->queues[id].reached >= 0;
+    }
+    return begun;
+}
+
 void trail_follow(struct machine *machine, struct slice group, const struct queue *queue,
                   struct offset_change change)
 {
+    bool mirrored = machine_gate(machine) == STATUS_MIRRORING;
     bool starts = change.former < 0 && change.by_reset;
+    bool anew = starts && !has_begun(trail_row_find(machine, group, queue->topic->node.key));
     struct subscription_row *row = begin(machine, group, queue, starts ? GAP_BEFORE : GAP_UNKNOWN,
                                          change.former < 0 ? change.offset : change.former);
     if (row == NULL) {
         return;
     }
     int64_t *reached = &row->queues[queue->id].reached;
-    if (change.by_reset) {
+    if (anew || mirrored) {
+        trail_note_anew(machine, row);
+    }
+    if (mirrored) { // A mirror copies the source's offsets, but not how they came about.
+        add(machine, row, queue, GAP_UNKNOWN, 0, i64_max(*reached, change.offset));
+    } else if (change.by_reset) {
         if (change.offset < change.former) {
             row->trail.rewound_ms = machine->meta.clock_ms;
         }

@@ -195,14 +195,41 @@ def test_a_finished_event_does_not_speak_for_one_with_another_tag(shop):
     shop.fail(shop.send("order"), -1)
     shop.consume("Pay", 0, 2, "*")
     assert "dead letter" in shop.rows("order", status=INCOMPLETE)["order"]["detail"]
+    for key in "denied", "refused", "open":
+        shop.send(key, "created")
+        half = send_half(shop.leader, "Pay", f"TX{key}", KEYS=key, TAGS="paid")
+        if key != "open":
+            end(shop.leader, half, commit=False, check=key == "denied")
+    shop.send("moving", "created")
+    shop.consume("Pay", 2, 6, "*")
+    shop.send("moving")
+    assert list(shop.fates("denied", "refused", "open", "moving").values()) == [
+        "unknown", "finished", "unknown", "waiting"]
 
 
-def test_a_group_that_began_anew_is_not_told_to_replay(shop):
+def test_a_group_without_retry_queues_leaves_its_failures_unknown(shop):
+    def set_retry_queues(count):
+        call(shop.leader, Request.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP,
+             {"groupName": "ledger", "retryQueueNums": count, "consumeEnable": True})
+
+    set_retry_queues(0)
+    shop.pull("Pay", 0)
+    shop.fail(shop.send("dropped"), 0)
+    shop.consume("Pay", 0, 1)
+    assert shop.fates("dropped") == {"dropped": "unknown"}
+    set_retry_queues(1)
+    assert shop.fates("dropped") == {"dropped": "unknown"}
+
+
+@pytest.mark.parametrize("reset", [False, True])
+def test_a_group_that_began_anew_is_not_told_to_replay(shop, reset):
     shop.pull("Pay", 0)
     shop.fail(shop.send("paid"), -1)
     shop.consume("Pay", 0, 1)
     shop.cluster.cli("group", "delete", "ledger", "-y")
     shop.cluster.cli("group", "create", "ledger")
+    if reset:
+        shop.cluster.cli("offset", "reset", "-g", "ledger", "-T", "Pay", "--earliest")
     shop.consume("Pay", 0, 1)
     assert shop.fates("paid") == {"paid": "unknown"}
 

@@ -18,7 +18,7 @@ from tests.testkit.clients.applications import (
     findings,
     respond,
 )
-from tests.testkit.clients.operations import call, heartbeat, pop
+from tests.testkit.clients.operations import call, heartbeat, pop, send_half
 from tests.testkit.cluster import Cluster, NotInTime, wait_for
 from tests.testkit.codes import Request, Response
 from tests.testkit.paths import ROOT
@@ -439,12 +439,16 @@ def commit_all(producer):
 @mistake("producer-group-shared")
 def default_group(stage, name):
     """The sender is no member. Its restarted self commits, and another service denies."""
+    def leave_to_checker(sender):
+        broker = sender.at("broker-a")
+        half = send_half(broker, name, f"K{next(KEYS)}", PGROUP=name) | {"producerGroup": name}
+        broker.oneway(Request.END_TRANSACTION, broker.sign({
+            key: str(value) for key, value in (half | {"commitOrRollback": 0}).items()}))
+
     denied = set()
     orders = Producer(stage, name, "orders", lambda it: respond(it, denied, commits=False))
     owner = Producer(stage, name, "payments", lambda it: respond(it, denied, commits=True))
-    Application(stage, lambda it: it.at("broker-a").send(
-        {**send_fields(name, 0, {"UNIQ_KEY": f"K{next(KEYS)}", "TRAN_MSG": "true", "PGROUP": name},
-                       name), "f": "4"}, b"x"))
+    Application(stage, leave_to_checker)
     yield [orders]
     redeploy(orders, group="orders")
     redeploy(owner, action=commit_all)

@@ -174,6 +174,24 @@ def test_late_acknowledgments_are_named_until_they_end(cluster):
     wait_for("its end", lambda: found["code"] not in [row["code"] for row in findings(cluster)])
 
 
+def test_a_consumer_that_acknowledges_nothing_is_told_so(cluster):
+    def forget(application):
+        broker = application.at("broker-a")
+        heartbeat(broker, "workers", "T", consumeType="CONSUME_POP")
+        pop(broker, "workers", "T", invisibleTime=100, maxMsgNums=32)
+
+    cluster.cli("group", "create", "workers", "--max-retries", "10000")
+    with Stage(cluster) as stage:
+        producer = Application(stage)
+        for _ in range(20):
+            producer.send("T")
+        Application(stage, forget)
+        (found,) = wait_for("the warning", lambda: [
+            row for row in findings(cluster) if row["severity"] == "warning"], 60)
+        assert "must also acknowledge" in found["remedy"]
+        assert re.search(r"workers +failing", cluster.cli("group", "list"))
+
+
 def test_each_user_is_told_of_all_its_rights_in_a_command_that_runs(cluster):
     def send(application):
         denied[application.user, "Pub"] = application.try_send("T").code != 0

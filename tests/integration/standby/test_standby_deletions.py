@@ -61,6 +61,23 @@ class Deletions(TwoSites):
                          [[b"later"], [], [b"unread"] * 100])
         self.assertIn("messages=200 ", "".join(map(self.second.log, self.second.nodes)))
 
+    def test_a_payment_that_the_source_skipped_is_not_finished_after_the_cut_over(self):
+        self.open_sites(site(8), site(8))
+        first, reset = self.first, ("offset", "reset", "-g", "G", "-T", "Pay")
+        first.create_topic("Pay", 1)
+        first.cli("group", "create", "G")
+        first.cli(*reset, "--earliest")
+        self.manual.run("start")
+        with self.second.connect(A) as connection:
+            wait_for("the offset", lambda: call(connection, Request.QUERY_CONSUMER_OFFSET, expect=None,
+                     consumerGroup="G", topic="Pay", queueId=0).code == 0)
+        with first.connect(A) as connection:
+            connection.send(send_fields("Pay", 0, {"KEYS": "skipped", "UNIQ_KEY": "ID"}), b"x")
+        first.cli(*reset, "--latest")
+        self.manual.run(f"cutover --yes -b {A}")
+        self.assertIn("unknown; the group is past it", wait_for("the trace", lambda: self.second.cli(
+            "message", "trace", "Pay", "skipped", expect=None)))
+
     def test_lite_topics_and_lmqs(self):
         self.open_sites(site(level=5, nodes=1, groups=1), site(level=5, nodes=1, groups=1))
         first = self.first

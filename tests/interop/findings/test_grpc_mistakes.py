@@ -21,11 +21,14 @@ def cluster():
 
 @pytest.mark.parametrize("name", ["java", "python"])
 def test_the_nameserver_as_endpoint_is_named(cluster, name):
+    def after_trying():
+        sdk.attempt("producer", "Payments")
+        return findings(cluster)
+
     require(name)
     with Sdk(name, cluster.directory) as sdk:
         sdk.run("connect", cluster.namesrv, 3, "admin", secret_of("admin"))
-        (found,) = wait_for("the finding", lambda: (
-            sdk.attempt("producer", "Payments") and findings(cluster)), 60)
+        (found,) = wait_for("the finding", after_trying, 60)
     assert found["subject"] == "nameserver/CONNECT/GRPC_CLIENT"
 
 

@@ -2,7 +2,6 @@
 #include "tests/support/test.h"
 
 #include "admin/findings/applications/rejection_judge.h"
-#include "admin/findings/base/finding.h"
 #include "admin/format/output.h"
 
 static json_t *report(const char *server, const char *client, int last_ms, bool passing)
@@ -37,11 +36,8 @@ static size_t found(bool passing, bool degraded)
 {
     json_t *reports = json_pack("[o]", report("node 1", "10.0.0.1:1", 50, passing));
     json_t *findings = json_array();
-    if (degraded) {
-        finding_add(findings, FINDING_NO_ROUTE, "nameserver", json_object());
-    }
-    rejections_judge(reports, findings);
-    size_t count = json_array_size(findings) - degraded;
+    rejections_judge(reports, degraded, findings);
+    size_t count = json_array_size(findings);
     json_decref(findings);
     json_decref(reports);
     return count;
