@@ -66,9 +66,10 @@ enum status nameserver_new(const struct nameserver_options *options, struct name
     list_init(&nameserver->brokers);
     conn_share_init(&nameserver->share, (size_t)4 * CONN_SHARE_MEMORY_MIN);
     conn_gate_init(&nameserver->gate, SIZE_MAX);
-    enum status status = listen_host(options, &host)
-                             ? proxy_list_read(options->settings, &nameserver->proxies)
-                             : STATUS_INVALID_ARGUMENT;
+    enum status status =
+        listen_host(options, &host)
+            ? proxy_list_read(options->settings, "trustedProxies", &nameserver->proxies)
+            : STATUS_INVALID_ARGUMENT;
     if (status == STATUS_OK) {
         warn_of_sandbox(options->log, path);
         status = kv_config_open(path, &nameserver->kv);
@@ -143,8 +144,9 @@ enum status nameserver_check(const struct nameserver_options *options)
     tls_free(tls);
     bool key_required;
     status = status == STATUS_OK ? check_cluster_key(options, &key_required) : status;
-    status =
-        status == STATUS_OK ? proxy_list_read(options->settings, &(struct proxy_list){0}) : status;
+    status = status == STATUS_OK
+                 ? proxy_list_read(options->settings, "trustedProxies", &(struct proxy_list){0})
+                 : status;
     return listen_host(options, &host) ? status : STATUS_INVALID_ARGUMENT;
 }
 

@@ -31,6 +31,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/random.h"
+#include "common/base/security/proxy_protocol.h"
 #include "common/remoting/cluster/topology.h"
 #include "common/remoting/diagnosis/mishaps.h"
 #include "raft-glue/replica_machine.h"
@@ -190,6 +191,7 @@ struct broker {
     struct traffic traffic;
     /* From the host: the route's externalAddress or stableAddress as IPv4; address 0: none. */
     struct host store_alias;
+    struct proxy_list inner_networks;
     struct mishaps mishaps; /* See channel/client_mishaps.h. */
     struct day_totals day_totals;
     struct broker_counters counters;

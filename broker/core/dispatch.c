@@ -323,8 +323,8 @@ static void reject(struct broker *broker, const struct request *request, enum st
     if (request->channel != NULL) {
         client_mishap_rejected(broker, request, status);
     }
-    struct rejected_request about = {.user = &user,
-                                     .has_finding = broker->counters.mishaps != mishaps};
+    struct rejected_request about = {
+        .user = &user, .has_finding = request->is_explained || broker->counters.mishaps != mishaps};
     bool sends = request_has_trait(command->code, REQ_SENDS);
     // "b" is the topic in the compact header of a send.
     (void)((sends && command_find(command, "b", &about.topic)) ||
@@ -349,6 +349,7 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
     request.body = (struct buf){0};
     request.scratch_size = 0;
     request.remark[0] = '\0';
+    request.is_explained = false;
     request.to = (struct reply_to){
         .channel_id = request.channel == NULL ? channel->id : request.channel->id,
         .code = command->code,
@@ -370,6 +371,9 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
         status = STATUS_LIMIT;
     } else if (dispatch->copy == NULL && speaks_unknown(channel, command)) {
         status = request_fail(&request, STATUS_NOT_LEADER, "only replicas of this group relay");
+    } else if (command->code == REQUEST_GET_ROUTEINFO_BY_TOPIC) {
+        status = request_fail(&request, STATUS_NOT_SUPPORTED,
+                              "routes come from a nameserver, and this is a broker's port");
     } else if (processor == NULL) {
         status = request_fail(&request, STATUS_NOT_SUPPORTED,
                               "request code %d (%s) is not supported by raftmq %s", command->code,

@@ -480,7 +480,7 @@ enum status grpc_service_start(const struct settings *settings, struct node_boar
     service->board = board;
     log_init(&service->log, stderr, settings->log_level, "grpc");
     service->log.rejections = node_board_signals(board)->rejections;
-    ASSERT(proxy_list_read(settings->config, &service->proxies) == STATUS_OK);
+    ASSERT(proxy_list_read(settings->config, "trustedProxies", &service->proxies) == STATUS_OK);
     ASSERT(uv_loop_init(&service->loop) == 0);
     enum status status = group_tls_open(&service->tls, settings, &service->log);
     if (status == STATUS_OK) {

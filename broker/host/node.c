@@ -147,8 +147,12 @@ enum status node_check(const struct settings *settings, const struct log *log)
     status = status == STATUS_OK ? archive_lanes_open(NULL, NULL, &settings->archive, log, &lanes)
                                  : status;
     archive_lanes_free(lanes);
-    return status == STATUS_OK ? proxy_list_read(settings->config, &(struct proxy_list){0})
-                               : status;
+    status = status == STATUS_OK
+                 ? proxy_list_read(settings->config, "innerNetworks", &(struct proxy_list){0})
+                 : status;
+    return status == STATUS_OK
+               ? proxy_list_read(settings->config, "trustedProxies", &(struct proxy_list){0})
+               : status;
 }
 
 enum status node_check_archive(const struct settings *settings, const struct log *log)

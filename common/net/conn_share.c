@@ -1,4 +1,5 @@
 #include "common/base/map.h"
+#include "common/base/min_max.h"
 #include "common/net/conn_internal.h"
 #include "common/remoting/security/signature.h"
 
@@ -75,10 +76,17 @@ static struct slice login_of(const struct conn *conn, const struct command *requ
     return slice_of(key, 2 * sizeof key[0]);
 }
 
+/* One secret could otherwise be tried with any number of names. */
+static struct slice origin_of(const struct conn *conn)
+{
+    return slice_of(&conn->origin, sizeof conn->origin);
+}
+
 void conn_note_failed_login(struct conn *conn, const struct command *request)
 {
     if (conn->share != NULL) {
         conn->failed_login = true;
+        login_throttle_fail(&conn->share->logins, origin_of(conn), uv_now(conn->tcp.loop));
         login_throttle_fail(&conn->share->logins, login_of(conn, request, (uint64_t[2]){0}),
                             uv_now(conn->tcp.loop));
     }
@@ -95,6 +103,10 @@ bool conn_login_allowed(struct conn *conn, const struct command *request)
     uint64_t now = uv_now(conn->tcp.loop);
     uint64_t delay_ms = login_throttle_delay_ms(&conn->share->logins,
                                                 login_of(conn, request, (uint64_t[2]){0}), now);
+    if (conn->failed_login) {
+        delay_ms =
+            u64_max(delay_ms, login_throttle_delay_ms(&conn->share->logins, origin_of(conn), now));
+    }
     if (delay_ms > 0) {
         conn_move_input(conn, CONN_AWAITS_LOGIN);
         conn->login_ms = now + delay_ms;

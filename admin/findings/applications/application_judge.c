@@ -471,7 +471,14 @@ static void choose_grant(json_t *totals, const json_t *observations)
             snprintf(actions + size, sizeof actions - size, "%s%s", size > 0 ? "," : "", right);
         }
     }
-    json_object_set_new(totals, "grantee", json_string(user[0] != '\0' ? user : "USER"));
+    // A grant for every address would lift a limit that an operator has set.
+    bool limited = json_object_get(totals, "limited") != NULL;
+    const char *client = first_text(json_array_get(observations, 0), "clients");
+    json_object_set_new(totals, limited ? "limitedUser" : "grantee",
+                        json_string(user[0] != '\0' ? user : "USER"));
+    if (limited) {
+        json_object_set_new(totals, "source", json_stringn(client, strcspn(client, ":")));
+    }
     json_object_set_new(totals, "actions", json_string(actions));
 }
 

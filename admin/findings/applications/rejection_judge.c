@@ -140,7 +140,7 @@ static const char *advice_for(const json_t *row)
     static const char *const advice[][2] = {
         {"DELIVERY_OVER", "overrun"},          {"GRPC_CLIENT", "grpcClient"},
         {"REMOTING_CLIENT", "remotingClient"}, {"PROXY_UNTRUSTED", "proxied"},
-        {"TLS_FAILED", "handshake"},
+        {"TLS_FAILED", "handshake"},           {"NOT_A_NAMESERVER", "remotingClient"},
     };
     for (size_t i = 0; i < OUTPUT_COUNT(advice); i++) {
         if (strcmp(json_member_word(row, "reason"), advice[i][0]) == 0) {
@@ -150,17 +150,15 @@ static const char *advice_for(const json_t *row)
     return "other";
 }
 
-/* Consumers that disagree about their subscriptions are rejected for that, now and then. */
-static bool is_explained(const json_t *row, const json_t *findings)
+/* One application that fails on many topics must not use up the findings. */
+static bool is_one_too_many(json_t *tally, const json_t *row)
 {
-    bool explained = false;
-    for (size_t i = 0; i < json_array_size(findings); i++) {
-        const json_t *finding = json_array_get(findings, i);
-        explained |= finding_has_code(finding, FINDING_SUBSCRIPTIONS_DIFFER) &&
-                     strcmp(json_member_word(json_object_get(finding, "evidence"), "group"),
-                            json_member_word(row, "group")) == 0;
-    }
-    return explained;
+    enum { ROWS_OF_ONE_CAUSE_MAX = 10 };
+    SCOPED(buf_close) struct buf cause = {0};
+    buf_printf(&cause, "%s/%s", json_member_word(row, "reason"), json_member_word(row, "user"));
+    json_int_t count = json_member_number(tally, buf_text(&cause)) + 1;
+    json_object_set_new(tally, buf_text(&cause), json_integer(count));
+    return count > ROWS_OF_ONE_CAUSE_MAX;
 }
 
 static void judge_starts(const json_t *report, json_t *findings)
@@ -182,17 +180,18 @@ void rejections_judge(const json_t *reports, bool degraded, json_t *findings)
 {
     json_t *rows = rejections_merge(reports);
     size_t counts[2] = {0}; // Notes have a limit of their own, so that they hide no warning.
+    json_auto_t *tally = json_object();
     json_int_t omitted = 0;
     size_t i;
     json_t *row;
     json_array_foreach(rows, i, row)
     {
-        if (json_is_true(json_object_get(row, "passing")) &&
-            (degraded || is_explained(row, findings))) {
+        if (json_is_true(json_object_get(row, "passing")) && degraded) {
             continue;
         }
-        if (counts[json_is_true(json_object_get(row, FINDING_TENTATIVE))]++ >=
-            APPLICATION_SUBJECTS_MAX) {
+        if (is_one_too_many(tally, row) ||
+            counts[json_is_true(json_object_get(row, FINDING_TENTATIVE))]++ >=
+                APPLICATION_SUBJECTS_MAX) {
             omitted++;
             continue;
         }

@@ -10,8 +10,8 @@
  * counts for observations that name none. */
 json_t *rejections_merge(const json_t *reports);
 
-/* Adds `requests-rejected` and `next-start-fails`. `findings` should have all others, and
- * `degraded` says that the cluster itself has a problem. */
+/* Adds `requests-rejected` and `next-start-fails`. `degraded` says that the cluster itself has a
+ * problem. */
 void rejections_judge(const json_t *reports, bool degraded, json_t *findings);
 
 #endif

@@ -135,7 +135,8 @@
       "Send a reference to the data instead, or raise maxMessageSize on all nodes, and restart "   \
       "them in turn.")                                                                             \
     X(MESSAGE_INVALID, "message-invalid", WARNING, "application",                                  \
-      "messages for topic {topic} are not valid; rejected: {count}[; clients: {clients}]",         \
+      "messages for topic {topic} are not valid[: {errors}]; rejected: {count}[; clients: "        \
+      "{clients}]",                                                                                \
       "The producer's error has the reason, such as a delay that is too long or a type that "      \
       "the topic does not take.")                                                                  \
     X(QUOTA_EXCEEDED, "quota-exceeded", WARNING, "application",                                    \
@@ -153,10 +154,13 @@
       "current certificate from a CA in tls.server.trustCertPath. {uncertified}]With access "      \
       "control, configure the application with the access key and secret of a user.")              \
     X(ACCESS_DENIED, "access-denied", WARNING, "application",                                      \
-      "requests[ of {users}] lack the right {rights} on[ topic {topic}][ group {group}]; "         \
-      "denied: {count}[; clients: {clients}]",                                                     \
+      "requests[ of {users}] lack the right {rights} on[ topic {topic}][ group {group}][ from "    \
+      "their address, though the user has it from others{limited}]; denied: {count}[; clients: "   \
+      "{clients}]",                                                                                \
       "Correct the name, or run[ `raftmq acl grant --add {grantee} {actions} Topic:{topic}`][ "    \
-      "`raftmq acl grant --add {grantee} {actions} Group:{group}`].")                              \
+      "`raftmq acl grant --add {grantee} {actions} Group:{group}`][ `raftmq acl grant --add "      \
+      "{limitedUser} {actions} Topic:{topic} --source {source}`][ `raftmq acl grant --add "        \
+      "{limitedUser} {actions} Group:{group} --source {source}`].")                                \
     X(TRACE_DENIED, "trace-denied", WARNING, "application",                                        \
       "message traces[ of {users}] are lost, for lack of {rights} on topic {topic}[; clients: "    \
       "{clients}]",                                                                                \

@@ -59,8 +59,7 @@
       "List the idle groups with `raftmq group prune --idle 30d --dry-run`. End a single "         \
       "subscription with `raftmq group unsubscribe GROUP TOPIC`.")                                 \
     X(FINDINGS_OMITTED, "findings-omitted", NOTE, "application",                                   \
-      "{count} more findings of the kind {finding} are left out; the most recently served "        \
-      "groups come first",                                                                         \
+      "{count} more findings of the kind {finding} are left out; the most recent come first",     \
       "`raftmq group list` shows every group, and `raftmq group describe GROUP` its "              \
       "findings. `raftmq group prune --idle 30d --dry-run` lists the forgotten ones.")
 // clang-format on

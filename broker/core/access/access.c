@@ -415,8 +415,13 @@ static bool check_resource(struct resource_visitor *visitor, enum resource_type 
         if (!is_of_application(request->channel, visitor->actions) || type == RESOURCE_CLUSTER) {
             return false;
         }
-        client_mishap_denied(check->broker, request->channel, need.type == RESOURCE_TOPIC,
-                             need.name, acl_action_name(need.actions));
+        const struct acl_user *user = user_of(check->broker, &request->channel->principal);
+        struct mishap *mishap =
+            client_mishap_denied(check->broker, request->channel, need.type == RESOURCE_TOPIC,
+                                 need.name, acl_action_name(need.actions));
+        if (mishap != NULL && user != NULL) {
+            mishap->peak = acl_user_is_limited(user, need.actions, need.type, need.name);
+        }
         // The visit goes on, so that an operator learns of all missing rights at once.
         return check->denials < DENIALS_NOTED_MAX;
     }

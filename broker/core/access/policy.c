@@ -239,6 +239,18 @@ static bool allows_action(const struct acl_user *user, uint32_t address, unsigne
     return allow;
 }
 
+bool acl_user_is_limited(const struct acl_user *user, unsigned actions, enum resource_type type,
+                         struct slice name)
+{
+    bool limited = false;
+    for (size_t i = 0; i < user->entry_count; i++) {
+        const struct acl_entry *entry = &user->entries[i];
+        limited |= entry->allow && entry->network_count > 0 && (entry->actions & actions) != 0 &&
+                   rank(entry, type, name) > 0;
+    }
+    return limited;
+}
+
 bool acl_user_allows(const struct acl_user *user, uint32_t address, unsigned actions,
                      enum resource_type type, struct slice name)
 {

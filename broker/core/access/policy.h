@@ -69,6 +69,10 @@ bool acl_word_equals(struct slice text, const char *word);
 const char *acl_user_decode(const json_t *record, struct arena *arena, struct acl_user *user);
 const char *acl_policies_decode(const json_t *policies, struct arena *arena, struct acl_user *user);
 
+/* Whether a grant of one of the actions on the resource is limited to some addresses. */
+bool acl_user_is_limited(const struct acl_user *user, unsigned actions, enum resource_type type,
+                         struct slice name);
+
 /* Whether any one of the actions is allowed. The most specific entry decides, and ties deny. */
 bool acl_user_allows(const struct acl_user *user, uint32_t address, unsigned actions,
                      enum resource_type type, struct slice name);

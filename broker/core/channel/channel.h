@@ -89,6 +89,7 @@ struct channel {
     struct host host;   /* The client's address. */
     uint32_t dialed;    /* This host's address of the connection; set if there is a store_alias. */
     bool has_cluster_key;
+    bool proxied;               /* A PROXY header has named `host`. */
     bool from_gateway;          /* A gRPC client is behind it, so its cluster key does not count. */
     bool shortcut;              /* That client's second connection; it registers on the other. */
     struct principal principal; /* Of its last authenticated request. */

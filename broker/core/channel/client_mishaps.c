@@ -28,9 +28,14 @@ static void note_send(struct broker *broker, const struct request *request, enum
                                  : size > broker->settings->message_body_max
                                      ? OBSERVED_MESSAGE_TOO_LARGE
                                      : OBSERVED_MESSAGE_INVALID;
-    struct mishap *mishap =
-        client_mishap(broker, request->channel,
-                      (struct mishap_event){.kind = kind, .key = "topic", .name = header.topic});
+    struct mishap *mishap = client_mishap(
+        broker, request->channel,
+        (struct mishap_event){
+            .kind = kind,
+            .key = "topic",
+            .name = header.topic,
+            .detail_key = "errors",
+            .detail = slice_text(kind == OBSERVED_MESSAGE_INVALID ? request->remark : "")});
     if (mishap != NULL && size > mishap->peak) {
         mishap->peak = size;
     }
@@ -81,8 +86,8 @@ static bool is_reply_topic(const struct broker *broker, struct slice topic)
            slice_equals_text(slice_from(topic, cluster->size), TOPIC_REPLY_SUFFIX);
 }
 
-void client_mishap_denied(struct broker *broker, const struct channel *channel, bool of_topic,
-                          struct slice name, const char *right)
+struct mishap *client_mishap_denied(struct broker *broker, const struct channel *channel,
+                                    bool of_topic, struct slice name, const char *right)
 {
     enum observation_kind kind = OBSERVED_ACCESS_DENIED;
     if (of_topic && slice_equals_text(name, TOPIC_TRACE)) {
@@ -90,12 +95,12 @@ void client_mishap_denied(struct broker *broker, const struct channel *channel, 
     } else if (of_topic && is_reply_topic(broker, name)) {
         kind = OBSERVED_REPLY_DENIED;
     }
-    client_mishap(broker, channel,
-                  (struct mishap_event){.kind = kind,
-                                        .key = of_topic ? "topic" : "group",
-                                        .name = name,
-                                        .detail_key = "users",
-                                        .detail = name_slice(&channel->principal.user),
-                                        .label_key = "rights",
-                                        .label = right});
+    return client_mishap(broker, channel,
+                         (struct mishap_event){.kind = kind,
+                                               .key = of_topic ? "topic" : "group",
+                                               .name = name,
+                                               .detail_key = "users",
+                                               .detail = name_slice(&channel->principal.user),
+                                               .label_key = "rights",
+                                               .label = right});
 }

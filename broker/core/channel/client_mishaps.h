@@ -19,8 +19,9 @@ struct mishap *client_mishap(struct broker *broker, const struct channel *channe
 void client_mishap_rejected(struct broker *broker, const struct request *request,
                             enum status status);
 
-/* Records that the channel's user lacks the right to publish or subscribe. */
-void client_mishap_denied(struct broker *broker, const struct channel *channel, bool of_topic,
-                          struct slice name, const char *right);
+/* Records that the channel's user lacks the right to publish or subscribe. Returns as
+ * client_mishap(). */
+struct mishap *client_mishap_denied(struct broker *broker, const struct channel *channel,
+                                    bool of_topic, struct slice name, const char *right);
 
 #endif

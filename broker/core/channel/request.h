@@ -35,6 +35,7 @@ struct request {
     char scratch[2048];
     size_t scratch_size;
     char remark[256];
+    bool is_explained; /* Its failure is an ordinary result, or has a finding of its own. */
 };
 
 /* Add response fields. Numbers are written into scratch. */

@@ -2,6 +2,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/request_table.h"
+#include "common/remoting/codes.h"
 #include "common/remoting/diagnosis/rejection_report.h"
 #include "common/remoting/names.h"
 
@@ -21,6 +22,11 @@ void request_count_rejection(struct broker *broker, const struct reply_to *to,
     if (channel != NULL) { // The sender of a one-way request may have left.
         rejection.client = channel->host;
         rejection.user = about->user != NULL ? *about->user : name_slice(&channel->principal.user);
+    }
+    if (to->code == REQUEST_GET_ROUTEINFO_BY_TOPIC) {
+        rejection.reason = "NOT_A_NAMESERVER";
+        rejection.weight = REJECTION_OF_SETUP;
+        rejection.topic = (struct slice){0};
     }
     if (about->has_finding ||
         (channel != NULL && (channel->has_cluster_key || channel->member_id != 0))) {

@@ -9,7 +9,7 @@ struct rejected_request {
     struct slice topic;
     struct slice group;
     const struct slice *user; /* NULL: the channel's user. */
-    bool has_finding;         /* It was recorded as a mishap, which the diagnosis reports. */
+    bool has_finding;         /* The diagnosis needs no row of the account for it. */
     bool counted;             /* The response is the leader's, which has counted it. */
 };
 

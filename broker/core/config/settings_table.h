@@ -52,6 +52,9 @@
         "HOST[:PORT] of a load balancer in front of all nodes. Routes show it in place of the "    \
         "leader.")                                                                                 \
     KEY("trustedProxies", CONFIG_TEXT, "", 0, 0, TRUSTED_PROXIES_HELP) \
+    KEY("innerNetworks", CONFIG_TEXT, "", 0, 0,                                                    \
+        "IPv4 ranges, separated by semicolons, of Go consumers behind NAT or a proxy that cannot " \
+        "reach externalAddress. They send dead letters to the node's own address.")                \
     KEY("floatingAddresses", CONFIG_TEXT, "", 0, 0,                                                \
         "IPv4 addresses that keepalived moves between the hosts: one ADDRESS for all broker "      \
         "groups, or GROUP@ADDRESS for each, separated by semicolons.")                             \

@@ -124,6 +124,7 @@ enum status pull_find_filter(struct broker *broker, struct request *request,
     }
     struct subscription *subscription = client_group_subscription(members, header->topic);
     if (subscription == NULL) {
+        request->is_explained = !list_empty(&request->channel->memberships); // Members disagree.
         return request_fail(request, STATUS_SUBSCRIPTION_UNKNOWN,
                             "consumer group %.*s does not subscribe to %.*s",
                             SLICE_ARGS(header->group), SLICE_ARGS(header->topic));

@@ -22,8 +22,8 @@ static uint32_t stated_address(const struct channel *channel)
 }
 
 /* A connection does not show which address its client dialed, if something on the way translates
- * it. So a client keeps the replica's own address if it is in the same /16 network, or comes
- * straight from a private address. */
+ * it. So a client keeps the replica's own address if it is in the same /16 network, or in
+ * innerNetworks, or comes straight from a private address. */
 static bool comes_from_outside(const struct broker *broker, const struct channel *channel)
 {
     uint32_t own = broker->self->client_host.address;
@@ -32,7 +32,8 @@ static bool comes_from_outside(const struct broker *broker, const struct channel
         return true;
     }
     return stated != 0 && stated >> 16 != own >> 16 &&
-           (stated != channel->host.address || !is_private(stated));
+           !proxy_list_has(&broker->inner_networks, (struct host){.address = stated}) &&
+           (channel->proxied || stated != channel->host.address || !is_private(stated));
 }
 
 bool store_host_replace(const struct broker *broker, const struct reply_to *to,

@@ -7,6 +7,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/churn.h"
+#include "broker/core/channel/client_mishaps.h"
 #include "broker/core/channel/consumer_notices.h"
 #include "broker/core/consume/serving.h"
 #include "broker/core/manage/manage_service.h"
@@ -317,6 +318,14 @@ enum status process_check_client_config(struct broker *broker, struct request *r
         status = message_filter_new(&broker->channels.filters, subscription->expression_type,
                                     subscription->expression, &filter, &trouble);
         message_filter_release(filter);
+    }
+    if (status == STATUS_SUBSCRIPTION_MALFORMED || status == STATUS_FILTER_UNKNOWN) {
+        client_mishap(broker, request->channel,
+                      (struct mishap_event){.kind = OBSERVED_FILTER_INVALID,
+                                            .key = "group",
+                                            .name = check.group,
+                                            .detail_key = "topics",
+                                            .detail = subscription->topic});
     }
     body_close(&body);
     return status == STATUS_OK ? STATUS_OK : request_fail(request, status, "%s", trouble.text);

@@ -181,6 +181,10 @@ static void follow_alias(struct group_host *host)
         bool found = resolved.count > 0 && resolved.addresses[0].any.sa_family == AF_INET;
         alias.address = found ? ntohl(resolved.addresses[0].v4.sin_addr.s_addr) : 0;
     }
+    if (broker->store_alias.address == 0 && alias.address != 0) {
+        ASSERT(proxy_list_read(host->settings->config, "innerNetworks", &broker->inner_networks) ==
+               STATUS_OK);
+    }
     broker->store_alias = (struct host){.address = alias.address, .port = alias.port};
 }
 
@@ -276,7 +280,9 @@ static void on_conn_close(struct conn *conn, enum status why)
 
 static void on_conn_peer(struct conn *conn)
 {
-    ((struct client_conn *)conn_context(conn))->channel->host = conn_peer(conn);
+    struct channel *channel = ((struct client_conn *)conn_context(conn))->channel;
+    channel->host = conn_peer(conn);
+    channel->proxied = true;
 }
 
 static void on_rejected(uv_handle_t *handle)
@@ -386,7 +392,8 @@ enum status group_clients_open(struct group_host *host)
     list_init(&host->clients.connections);
     list_init(&host->clients.of_members);
     init_places(host);
-    ASSERT(proxy_list_read(host->settings->config, &host->clients.proxies) == STATUS_OK);
+    ASSERT(proxy_list_read(host->settings->config, "trustedProxies", &host->clients.proxies) ==
+           STATUS_OK);
     enum status status =
         listener_open(&host->clients.listener, &host->loop, address, group_on_pending, host);
     if (status != STATUS_OK) {

@@ -54,7 +54,7 @@ export const APPLICATION_FINDINGS = {
     "至少有 {subscriptionCount} 个订阅已被弃用，在消费者返回之前不再产生警告；涉及的组包括：{examples}",
     "用 `raftmq group prune --idle 30d --dry-run` 列出闲置的组。用 `raftmq group unsubscribe GROUP TOPIC` 结束单个订阅。"],
   "findings-omitted": [
-    "另有 {count} 项 {finding} 未列出；最近消费过的组排在前面",
+    "另有 {count} 项 {finding} 未列出；最近的排在前面",
     "`raftmq group list` 列出所有组，`raftmq group describe GROUP` 显示其诊断结果。`raftmq group prune --idle 30d --dry-run` 列出被遗忘的组。"],
   "consumer-beyond-end": [
     "消费者组 {group} 的一个消费者超出了 {brokers} 上 {topics} 的队列末尾，该组已被退回到已存储的位点[；客户端：{clients}]",
@@ -90,7 +90,7 @@ export const APPLICATION_FINDINGS = {
     "发往主题 {topic} 的 {count} 次发送因过大被拒绝，最大 {bytes} 字节；上限为 {limit}[；客户端：{clients}]",
     "改为发送数据的引用，或在所有节点上调大 maxMessageSize 并依次重启。"],
   "message-invalid": [
-    "发往主题 {topic} 的 {count} 次发送因消息不合法被拒绝[；客户端：{clients}]",
+    "发往主题 {topic} 的 {count} 次发送因消息不合法被拒绝[：{errors}][；客户端：{clients}]",
     "原因见生产者收到的错误，例如延迟过长，或主题不接受该类型的消息。"],
   "quota-exceeded": [
     "{count} 个请求因超出[用户 {user} ][主题 {topic} ][消费者组 {group} ]的配额 {limits} 被拒绝[；客户端：{clients}]",
@@ -99,8 +99,8 @@ export const APPLICATION_FINDINGS = {
     "{count} 个请求被拒绝[；有的未携带凭据{unsigned}][；有的未使用 TLS 连接，而 tls.server.mode 要求 TLS{plain}][；有的没有有效的客户端证书{uncertified}][；有的使用了未知用户{unknownUser}][；用户 {user} 的密钥错误，或该用户已停用][；客户端：{clients}]",
     "[在应用中启用 TLS，例如 Java 的 -Dtls.enable=true。{plain}][为它配置由 tls.server.trustCertPath 中的 CA 签发且未过期的证书。{uncertified}]如果启用了访问控制，请为应用配置某个用户的 AccessKey 和 SecretKey。"],
   "access-denied": [
-    "[{users} 的 ]{count} 个请求因缺少对[主题 {topic} ][消费者组 {group} ]的 {rights} 权限被拒绝[；客户端：{clients}]",
-    "更正名称，或运行[ `raftmq acl grant --add {grantee} {actions} Topic:{topic}`][ `raftmq acl grant --add {grantee} {actions} Group:{group}`]。"],
+    "[{users} 的 ]{count} 个请求因缺少对[主题 {topic} ][消费者组 {group} ]的 {rights} 权限被拒绝[，该用户仅在其他地址有此权限{limited}][；客户端：{clients}]",
+    "更正名称，或运行[ `raftmq acl grant --add {grantee} {actions} Topic:{topic}`][ `raftmq acl grant --add {grantee} {actions} Group:{group}`][ `raftmq acl grant --add {limitedUser} {actions} Topic:{topic} --source {source}`][ `raftmq acl grant --add {limitedUser} {actions} Group:{group} --source {source}`]。"],
   "trace-denied": [
     "因缺少对主题 {topic} 的 {rights} 权限，[{users} 的]消息轨迹丢失[；客户端：{clients}]",
     "运行 `raftmq acl grant --add {grantee} {actions} Topic:{topic}`，或在应用中关闭消息轨迹。"],

@@ -44,9 +44,9 @@ static struct slice take_until(struct slice *rest, uint8_t separator)
     return taken;
 }
 
-enum status proxy_list_read(const struct config *config, struct proxy_list *list)
+enum status proxy_list_read(const struct config *config, const char *key, struct proxy_list *list)
 {
-    struct slice rest = slice_text(config_text(config, "trustedProxies"));
+    struct slice rest = slice_text(config_text(config, key));
     list->count = 0;
     for (struct slice item; config_next_item(&rest, ';', &item); list->count++) {
         uint8_t address[4];
@@ -55,7 +55,7 @@ enum status proxy_list_read(const struct config *config, struct proxy_list *list
         struct slice text = take_until(&item, '/');
         if (list->count == PROXY_RANGES_MAX || !parse_address(AF_INET, text, address) ||
             (text.size < size && !parse_number(item, 32, &bits))) {
-            return config_reject(config, "trustedProxies",
+            return config_reject(config, key,
                                  "expected up to %d IPv4 addresses or ranges, as in "
                                  "10.0.0.5;10.1.0.0/16",
                                  PROXY_RANGES_MAX);

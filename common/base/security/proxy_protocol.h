@@ -21,8 +21,10 @@ struct proxy_list {
     } ranges[PROXY_RANGES_MAX];
 };
 
-/* Reads the setting trustedProxies. Errors: STATUS_INVALID_ARGUMENT  logged. */
-WARN_UNUSED enum status proxy_list_read(const struct config *config, struct proxy_list *list);
+/* Reads a setting with such a list, as trustedProxies is. Errors: STATUS_INVALID_ARGUMENT  logged.
+ */
+WARN_UNUSED enum status proxy_list_read(const struct config *config, const char *key,
+                                        struct proxy_list *list);
 bool proxy_list_has(const struct proxy_list *list, struct host peer);
 
 /* Parses the header at the start of a connection's bytes, and sets *size to its length. *client is

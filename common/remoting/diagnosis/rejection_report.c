@@ -1,5 +1,6 @@
 #include "common/remoting/diagnosis/rejection_report.h"
 
+#include "common/base/min_max.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/response_status.h"
 #include "common/remoting/security/audit.h"
@@ -159,9 +160,7 @@ void rejections_report(struct rejections *account, const struct rejection_query 
     uint64_t now_ms = clock_monotonic_ms(query->clock);
     struct reporting to = {account, query, report, now_ms,
                            (int64_t)clock_wall_ms(query->clock) - (int64_t)now_ms};
-    if (query->lasting_ms == 0) {
-        report->per_kind_max = REJECTION_ROWS_MAX;
-    }
+    report->per_kind_max = (uint32_t)u64_max(report->per_kind_max, REJECTION_ROWS_MAX);
     rejections_visit(account, put_row, &to);
     const struct name error = rejections_start_error(account);
     if (query->shows == NULL && error.size > 0 &&

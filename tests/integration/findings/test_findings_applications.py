@@ -418,10 +418,13 @@ def traces(stage, _):
 @mistake("reply-denied", "TestCluster_REPLY_TOPIC")
 def replies(stage, _):
     fields = send_fields("TestCluster_REPLY_TOPIC", 0, {})
-    found = yield [Application(stage, lambda it: it.at("broker-a").invoke(
-        Request.SEND_REPLY_MESSAGE_V2, fields, b"x", None),
-                               "shop")]
+    replier = Application(stage, lambda it: it.at("broker-a").invoke(
+        Request.SEND_REPLY_MESSAGE_V2, fields, b"x", None), "shop")
+    found = yield [replier]
+    redeploy(replier, action=None)  # Nobody awaits these replies, which is a mistake of its own.
     type_remedy(stage.cluster.cli, found)
+    assert "needs" not in replier.at("broker-a").invoke(
+        Request.SEND_REPLY_MESSAGE_V2, fields, b"x", None).remark
 
 
 def transact_everywhere(producer, *topics):

@@ -192,6 +192,33 @@ def test_a_consumer_that_acknowledges_nothing_is_told_so(cluster):
         assert re.search(r"workers +failing", cluster.cli("group", "list"))
 
 
+def test_a_grant_for_other_addresses_is_not_widened_to_all(cluster):
+    cluster.add_user("moved", "Pub", "Topic:T", "--source", "10.1.2.0/24")
+    with Stage(cluster) as stage:
+        application = Application(stage, user="moved")
+        assert application.try_send("T").code != 0
+        (found,) = findings(cluster)
+        assert "from their address" in found["detail"]
+        assert found["remedy"].endswith("Topic:T --source 127.0.0.1`.")
+        type_remedy(cluster.cli, found)
+        wait_for("the right", lambda: application.try_send("T").code == 0)
+
+
+def test_a_special_finding_has_what_the_server_knew(cluster):
+    with cluster.connect("broker-a") as broker:
+        for _ in range(2):
+            call(broker, Request.GET_ROUTEINFO_BY_TOPIC, expect=None, topic="T")
+        broker.invoke(Request.SEND_MESSAGE_V2, send_fields("T", 0, {
+            "TIMER_DELIVER_MS": str(time.time_ns() // 1000)}), b"x", None)
+        call(broker, Request.CHECK_CLIENT_CONFIG, {
+            "clientId": "c", "group": "picky", "subscriptionData": {
+                "topic": "T", "subString": "a >", "expressionType": "SQL92"}}, expect=None)
+    found = {row["code"]: row for row in findings(cluster)}
+    assert "nameservers' address" in found["requests-rejected"]["remedy"]
+    assert "timerMaxDelaySec" in found["message-invalid"]["detail"]
+    assert found["filter-invalid"]["subject"] == "picky"
+
+
 def test_each_user_is_told_of_all_its_rights_in_a_command_that_runs(cluster):
     def send(application):
         denied[application.user, "Pub"] = application.try_send("T").code != 0

@@ -105,7 +105,8 @@ def test_one_users_failed_logins_delay_only_that_user(cluster):
 
 def test_a_go_client_from_outside_gets_the_external_address_as_store_host():
     with Cluster(nodes=1, groups=1, settings={
-            "externalAddress": "203.0.113.5:30911", "trustedProxies": "127.0.0.1"}) as single:
+            "externalAddress": "203.0.113.5:30911", "trustedProxies": "127.0.0.1",
+            "innerNetworks": "172.17.0.0/16"}) as single:
         single.wait_ready()
         single.create_topic("T", 1)
         address = single.address(1, "broker-a")
@@ -124,6 +125,7 @@ def test_a_go_client_from_outside_gets_the_external_address_as_store_host():
             return {f"{socket.inet_ntoa(host)}:{port}" for host, port in places}
 
         assert store_hosts("GO", "192.168.1.2") == {"203.0.113.5:30911"}
-        assert store_hosts("GO", "10.0.0.7", V1) == {address}  # Straight from a private address.
+        assert store_hosts("GO", "10.0.0.7", V1) == {"203.0.113.5:30911"}
+        assert store_hosts("GO", "172.17.0.2") == {address}
         assert store_hosts("GO", "127.0.3.4") == {address}
         assert store_hosts("JAVA", "192.168.1.2") == {address}

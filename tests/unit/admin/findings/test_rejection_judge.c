@@ -51,10 +51,27 @@ static void a_problem_of_the_cluster_explains_only_what_could_not_be_served(void
     assert_int_equal(found(false, true), 1);
 }
 
+static void a_flood_of_one_cause_leaves_room_for_another(void **state)
+{
+    (void)state;
+    json_auto_t *reports = json_pack("[o]", report("node 1", "10.0.0.1:1", 50, false));
+    json_auto_t *findings = json_array();
+    json_t *rows = json_object_get(json_array_get(reports, 0), "observations");
+    for (int i = 0; i < 300; i++) {
+        json_t *row = json_copy(json_array_get(rows, 0));
+        json_object_update_new(row, json_pack("{s:s, s:o, s:i}", "user", "flood", "topic",
+                                              json_sprintf("T%d", i), "lastTime", 60));
+        json_array_append_new(rows, row);
+    }
+    rejections_judge(reports, false, findings);
+    assert_int_equal(json_array_size(findings), 10 + 1 + 1); // The last counts what is left out.
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_node_counts_once_and_the_latest_error_is_shown),
+        cmocka_unit_test(a_flood_of_one_cause_leaves_room_for_another),
         cmocka_unit_test(a_problem_of_the_cluster_explains_only_what_could_not_be_served),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
