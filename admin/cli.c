@@ -4,6 +4,7 @@
 #include "admin/cluster/nodes/node_names.h"
 #include "admin/format/output.h"
 #include "admin/format/output_version.h"
+#include "admin/format/terminal.h"
 #include "admin/format/time_text.h"
 #include "admin/profile.h"
 #include "admin/profile_advice.h"
@@ -167,7 +168,10 @@ enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *format, 
         va_end(args);
     }
     utf8_mask_controls(text, strlen(text)); // A remark may quote a client.
-    fprintf(cli->err, "raftmq: %s\n", text);
+    struct buf line = {0};
+    buf_printf(&line, "raftmq: %s", text);
+    terminal_line(cli->err, buf_slice(&line), 2);
+    buf_close(&line);
     return code;
 }
 
@@ -378,7 +382,7 @@ static enum cli_exit parse(struct cli *cli, struct invocation *call, int argc, c
     opterr = 0;
     for (int letter; (letter = getopt_long(argc, argv, set.letters, set.longs, NULL)) != -1;) {
         if (letter == FLAG_HELP) {
-            help_command(cli->out, command);
+            help_print(cli->out, HELP_COMMAND, command);
             call->helped = true;
             return CLI_OK;
         }
@@ -564,21 +568,21 @@ static const char *take_word(int *argc, char **argv)
 static enum cli_exit help(struct cli *cli, const char *noun, const char *verb)
 {
     if (noun == NULL || is_help(noun)) {
-        help_overview(cli->out);
+        help_print(cli->out, HELP_OVERVIEW, NULL);
         return CLI_OK;
     }
     verb = verb != NULL && is_help(verb) ? NULL : verb;
     const struct cli_command *command = command_find_named(noun, verb);
     if (strcmp(noun, "all") == 0 || strcmp(noun, "--all") == 0) {
-        help_all(cli->out);
+        help_print(cli->out, HELP_ALL, NULL);
     } else if (strcmp(noun, "mqadmin") == 0 && verb == NULL) {
-        help_mqadmin(cli->out);
+        help_print(cli->out, HELP_MQADMIN, NULL);
     } else if (command == NULL) {
         return help_unknown_command(cli, noun, verb);
     } else if (verb == NULL && command->verb[0] != '\0') {
-        help_noun(cli->out, noun);
+        help_print(cli->out, HELP_NOUN, command);
     } else {
-        help_command(cli->out, command);
+        help_print(cli->out, HELP_COMMAND, command);
     }
     return CLI_OK;
 }
@@ -587,7 +591,7 @@ static enum cli_exit dispatch(struct cli *cli, int argc, char **argv)
 {
     const char *noun = take_word(&argc, argv);
     if (noun == NULL) {
-        help_overview(cli->err);
+        help_print(cli->err, HELP_OVERVIEW, NULL);
         return CLI_USAGE;
     }
     if (is_help(noun)) {
@@ -602,7 +606,7 @@ static enum cli_exit dispatch(struct cli *cli, int argc, char **argv)
     if (call.command == NULL || call.command->verb[0] != '\0') {
         const char *verb = take_word(&argc, argv);
         if (call.command != NULL && verb == NULL) {
-            help_noun(cli->err, noun);
+            help_print(cli->err, HELP_NOUN, call.command);
             return CLI_USAGE;
         }
         if (call.command != NULL && is_help(verb)) {
@@ -622,6 +626,10 @@ static enum cli_exit dispatch(struct cli *cli, int argc, char **argv)
 
 enum cli_exit cli_main(int argc, char **argv, FILE *out, FILE *err)
 {
+    if (argc > 1 && strcmp(argv[1], "__complete") == 0) {
+        cli_complete(out, argc - 2, argv + 2);
+        return CLI_OK;
+    }
     struct cli cli = {.out = out, .err = err};
     char **words = mem_zalloc(((size_t)argc + 1) * sizeof *words);
     memcpy(words, argv, (size_t)argc * sizeof *words);

@@ -1,11 +1,14 @@
 /* Help texts, and suggestions for words that were mistyped. */
 #include "admin/cli_internal.h"
+#include "admin/format/terminal.h"
 #include "common/base/buf.h"
 #include "common/base/settings/config_words.h"
 
+#include <stdlib.h>
+
 enum { TYPOS_MAX = 2, SUGGESTIONS_MAX = 3 };
 
-void help_overview(FILE *out)
+static void put_overview(FILE *out)
 {
     static const char *const tasks[][2] = {
         {"Try it on this host", "dev"},
@@ -33,7 +36,7 @@ void help_overview(FILE *out)
                  "  raftmq help mqadmin        the equivalent of each mqadmin command\n");
 }
 
-void help_all(FILE *out)
+static void put_all(FILE *out)
 {
     fprintf(out, "usage: raftmq COMMAND [options] [arguments]\n\n");
     for (const struct cli_command *command = NULL; (command = cli_command_next(command)) != NULL;) {
@@ -52,7 +55,7 @@ void help_all(FILE *out)
         "RAFTMQ_OUTPUT_VERSION=0.5 gives a script the tables and exit statuses of that release.\n");
 }
 
-void help_noun(FILE *out, const char *noun)
+static void put_noun(FILE *out, const char *noun)
 {
     fprintf(out, "usage: raftmq %s VERB [options] [arguments]\n\n", noun);
     for (const struct cli_command *command = NULL; (command = cli_command_next(command)) != NULL;) {
@@ -74,7 +77,7 @@ static void help_flags(FILE *out, const struct cli_flag *flags)
     }
 }
 
-void help_command(FILE *out, const struct cli_command *command)
+static void put_command(FILE *out, const struct cli_command *command)
 {
     fprintf(out, "usage: raftmq %s%s%s [options] %s\n\n%s.\n\n", COMMAND_ARGS(command),
             command->arguments, command->summary);
@@ -86,6 +89,34 @@ void help_command(FILE *out, const struct cli_command *command)
     help_flags(out, command->preview == NULL ? NULL : cli_dry_run_flags);
     help_flags(out, command->local ? NULL : cli_common_flags);
     fprintf(out, "  %-31s  %s\n", "-h, --help", "show this help");
+}
+
+void help_print(FILE *out, enum help_page page, const struct cli_command *command)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *draft = open_memstream(&text, &size);
+    ASSERT(draft != NULL);
+    switch (page) {
+    case HELP_OVERVIEW:
+        put_overview(draft);
+        break;
+    case HELP_ALL:
+        put_all(draft);
+        break;
+    case HELP_MQADMIN:
+        help_mqadmin(draft);
+        break;
+    case HELP_NOUN:
+        put_noun(draft, command->noun);
+        break;
+    case HELP_COMMAND:
+        put_command(draft, command);
+        break;
+    }
+    (void)fclose(draft);
+    terminal_page(out, slice_of(text, size));
+    free(text);
 }
 
 /* --- Suggestions -------------------------------------------------------------------------- */

@@ -17,13 +17,16 @@ const struct cli_command *cli_command_next(const struct cli_command *previous);
 extern const struct cli_flag cli_common_flags[];
 extern const struct cli_flag cli_dry_run_flags[];
 
-/* Prints the top-level help, which lists the commands by task. */
-void help_overview(FILE *out);
-void help_all(FILE *out);
+enum help_page { HELP_OVERVIEW, HELP_ALL, HELP_MQADMIN, HELP_NOUN, HELP_COMMAND };
+
+/* Only the last two pages need `command`. */
+void help_print(FILE *out, enum help_page page, const struct cli_command *command);
+/* Parts of those pages. */
 void help_mqadmin(FILE *out);
-void help_noun(FILE *out, const char *noun);
-void help_command(FILE *out, const struct cli_command *command);
 void help_examples(FILE *out, const struct cli_command *command);
+
+/* Prints the completions of the last of a command line's words, which lack the program's name. */
+void cli_complete(FILE *out, int count, char **words);
 
 struct equivalent {
     const char *theirs;

@@ -1,6 +1,8 @@
 #include "admin/format/output.h"
 
+#include "admin/format/terminal.h"
 #include "common/base/buf.h"
+#include "common/base/min_max.h"
 #include "common/base/utf8.h"
 #include "common/remoting/dialect.h"
 
@@ -93,37 +95,107 @@ static void pad(FILE *out, size_t count)
     fprintf(out, "%*s", (int)count, "");
 }
 
+static bool is_among(const char *key, const char *keys)
+{
+    const char *found = strstr(keys, key);
+    return found != NULL && found > keys && found[-1] == ' ' && found[strlen(key)] == ' ';
+}
+
+/* Returns how many columns fit the terminal, and sets their widths. The first always stays. */
+static size_t measure(FILE *out, const json_t *rows, const struct column *columns, size_t count,
+                      size_t *widths)
+{
+    size_t room = terminal_width(out);
+    size_t used = 0;
+    size_t c = 0;
+    struct buf text = {0};
+    for (; c < count; c++) {
+        widths[c] = strlen(columns[c].title);
+        size_t needed = widths[c];
+        for (size_t r = 0; r < json_array_size(rows); r++) {
+            cell(json_array_get(rows, r), columns[c].key, &text);
+            widths[c] = u64_max(widths[c], width_of(buf_slice(&text)));
+            needed = u64_max(needed, room > 0 ? terminal_columns(buf_slice(&text)) : 0);
+        }
+        if (room > 0 && c > 0 && used + needed > room) {
+            break;
+        }
+        used += needed + 2;
+    }
+    buf_close(&text);
+    return c;
+}
+
+/* A person runs the command to read these, so they move below their row if they do not fit. */
+static bool is_content(const struct column *column)
+{
+    return is_among(column->key, " body remedy detail error text value why health result removed ");
+}
+
+static void put_content(FILE *out, const json_t *row, const struct column *column)
+{
+    struct buf text = {0};
+    struct buf line = {0};
+    cell(row, column->key, &text);
+    bool is_command = slice_starts_with(buf_slice(&text), "raftmq ");
+    buf_printf(&line, "  %s: %.*s", column->title, SLICE_ARGS(text));
+    if (is_command) {
+        fprintf(out, "%s\n", buf_text(&line));
+    } else if (text.size > 0 && !slice_equals_text(buf_slice(&text), "-")) {
+        terminal_line(out, buf_slice(&line), 4);
+    }
+    buf_close(&line);
+    buf_close(&text);
+}
+
+static void name_hidden(const struct column *columns, size_t count)
+{
+    struct buf titles = {0};
+    for (size_t c = 0; c < count; c++) {
+        if (!is_content(&columns[c])) {
+            buf_printf(&titles, "%s%s", titles.size > 0 ? ", " : "", columns[c].title);
+        }
+    }
+    if (titles.size > 0) {
+        output_line(stderr, "Not shown: %s. Add `| cat` to see all.", buf_text(&titles));
+    }
+    buf_close(&titles);
+}
+
 void output_table(FILE *out, const json_t *rows, const struct column *columns, size_t count)
 {
     ASSERT(count <= COLUMNS_MAX);
     size_t widths[COLUMNS_MAX];
+    size_t shown = measure(out, rows, columns, count, widths);
     struct buf text = {0};
-    for (size_t c = 0; c < count; c++) {
-        widths[c] = strlen(columns[c].title);
-        for (size_t r = 0; r < json_array_size(rows); r++) {
-            cell(json_array_get(rows, r), columns[c].key, &text);
-            size_t width = width_of(buf_slice(&text));
-            widths[c] = width > widths[c] ? width : widths[c];
-        }
-    }
-    for (size_t c = 0; c < count; c++) {
+    for (size_t c = 0; c < shown; c++) {
         fprintf(out, "%s", columns[c].title);
-        pad(out, c + 1 < count ? widths[c] - strlen(columns[c].title) + 2 : 0);
+        pad(out, c + 1 < shown ? widths[c] - strlen(columns[c].title) + 2 : 0);
     }
     fprintf(out, "\n");
     for (size_t r = 0; r < json_array_size(rows); r++) {
         const json_t *row = json_array_get(rows, r);
-        for (size_t c = 0; c < count; c++) {
+        for (size_t c = 0; c < shown; c++) {
             cell(row, columns[c].key, &text);
             size_t space = widths[c] - width_of(buf_slice(&text));
             bool right = is_number(row, columns[c].key);
             pad(out, right ? space : 0);
-            fwrite(text.data, 1, text.size, out);
-            pad(out, c + 1 < count ? (right ? 0 : space) + 2 : 0);
+            if (is_among(columns[c].key, " state status health severity fate ")) {
+                terminal_state(out, buf_slice(&text));
+            } else {
+                fwrite(text.data, 1, text.size, out);
+            }
+            pad(out, c + 1 < shown ? (right ? 0 : space) + 2 : 0);
         }
         fprintf(out, "\n");
+        for (size_t c = shown; c < count; c++) {
+            if (is_content(&columns[c])) {
+                put_content(out, row, &columns[c]);
+            }
+        }
     }
     buf_close(&text);
+    name_hidden(columns + shown, json_array_size(rows) > 0 ? count - shown : 0);
 }
 
 /* What qsort() hands to the comparison of two rows. */
@@ -205,7 +277,14 @@ void output_object(struct cli *cli, json_t *object, const struct column *members
     }
     for (size_t i = 0; i < count; i++) {
         cell(object, members[i].key, &text);
-        fprintf(cli->out, "%-*s  %.*s\n", (int)width, members[i].title, SLICE_ARGS(text));
+        struct buf line = {0};
+        buf_printf(&line, "%-*s  %.*s", (int)width, members[i].title, SLICE_ARGS(text));
+        if (strcmp(members[i].key, "body") == 0) {
+            fprintf(cli->out, "%s\n", buf_text(&line));
+        } else {
+            terminal_line(cli->out, buf_slice(&line), width + 2);
+        }
+        buf_close(&line);
     }
     buf_close(&text);
     json_decref(object);
@@ -316,7 +395,7 @@ void output_line(FILE *out, const char *format, ...)
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     utf8_mask_controls(text, strlen(text));
-    fprintf(out, "%s\n", text);
+    terminal_line(out, slice_text(text), 2);
     fflush(out);
 }
 

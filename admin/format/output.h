@@ -28,7 +28,8 @@ void output_changes(struct cli *cli, json_t *rows, const struct column *columns,
 /* Print one object, a line per member. Takes object. */
 void output_object(struct cli *cli, json_t *object, const struct column *members, size_t count);
 
-/* The table of rows that are part of something larger; not for JSON output. Borrows rows. */
+/* The table of rows that are part of something larger; not for JSON output. Borrows rows. On a
+ * narrow terminal, the last columns give way, and standard error names them. */
 void output_table(FILE *out, const json_t *rows, const struct column *columns, size_t count);
 
 /* Give the last row of a capped list the member `more`. The caller also says so on cli->err, in

@@ -60,5 +60,7 @@ fi
 /usr/lib/systemd/system/*
 /usr/share/bash-completion/completions/*
 /usr/share/doc/raftmq
+/usr/share/fish/vendor_completions.d/*
+/usr/share/zsh/vendor-completions/*
 /usr/share/man/man1/*
 /usr/share/raftmq

@@ -70,7 +70,7 @@ file(GLOB_RECURSE SIM_PRODUCT_SOURCES CONFIGURE_DEPENDS
      ${CMAKE_SOURCE_DIR}/common/archive/*.c ${CMAKE_SOURCE_DIR}/admin/agent/*.c
      ${CMAKE_SOURCE_DIR}/nameserver/*.c ${CMAKE_SOURCE_DIR}/client/*.c)
 foreach(source findings/applications/application_judge findings/base/finding findings/base/template findings/applications/unfinished_evidence
-               findings/applications/rejection_judge format/output)
+               findings/applications/rejection_judge format/output format/terminal)
   list(APPEND SIM_PRODUCT_SOURCES ${CMAKE_SOURCE_DIR}/admin/${source}.c)
 endforeach()
 list(FILTER SIM_PRODUCT_SOURCES EXCLUDE

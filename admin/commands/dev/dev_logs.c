@@ -1,6 +1,15 @@
 #include "admin/commands/dev/dev_logs.h"
 
 #include "admin/format/output.h"
+#include "common/base/utf8.h"
+
+/* Unlike output_line(), it wraps nothing. */
+static void put_log_line(FILE *out, char *line)
+{
+    utf8_mask_controls(line, strlen(line));
+    (void)fprintf(out, "%s\n", line);
+    (void)fflush(out);
+}
 
 static bool is_warning(const char *line)
 {
@@ -25,9 +34,9 @@ void dev_log_show(const struct cli *cli, const char *path, long *offset, bool al
         *offset = ftell(log);
         line[strcspn(line, "\n")] = '\0';
         if (strstr(line, " fault: ") != NULL || strstr(line, "\"fault: ") != NULL) {
-            output_line(cli->out, "%s", line);
+            put_log_line(cli->out, line);
         } else if (is_warning(line) && (all_warnings || strstr(line, " at=") != NULL)) {
-            output_line(cli->err, "%s", line);
+            put_log_line(cli->err, line);
         }
     }
     (void)fclose(log);

@@ -1,0 +1,155 @@
+#include "admin/format/terminal.h"
+
+#include "common/base/buf.h"
+#include "common/base/settings/config_syntax.h"
+#include "common/base/utf8.h"
+
+#include <stdlib.h>
+#include <sys/ioctl.h>
+
+enum { WIDTH_MIN = 40 };
+
+static bool is_set(const char *variable)
+{
+    const char *value = getenv(variable);
+    return value != NULL && value[0] != '\0';
+}
+
+size_t terminal_width(FILE *out)
+{
+    struct winsize size = {0};
+    bool known = !is_set("RAFTMQ_OUTPUT_VERSION") && ioctl(fileno(out), TIOCGWINSZ, &size) == 0;
+    return known && size.ws_col >= WIDTH_MIN ? size.ws_col : 0;
+}
+
+static bool is_wide(uint32_t code)
+{
+    return (code >= 0x2E80 && code <= 0xD7A3) || (code >= 0xFF01 && code <= 0xFF60);
+}
+
+size_t terminal_columns(struct slice text)
+{
+    size_t count = 0;
+    while (text.size > 0) {
+        count += is_wide(utf8_next(&text)) ? 2 : 1;
+    }
+    return count;
+}
+
+/* An SGR parameter; NULL for a word without a colour. */
+static const char *colour_of(struct slice word)
+{
+    static const char *const colours[][2] = {
+        {"32", "ok,healthy,finished,committed,up"},
+        {"33", "warning,lagging,retrying,pending,undecided,unknown,replica down,given up"},
+        {"31", "problem,critical,failing,stuck,expired,dead letter,no leader,unreachable,down"},
+    };
+    for (size_t i = 0; i < sizeof colours / sizeof colours[0]; i++) {
+        struct slice states = slice_text(colours[i][1]);
+        for (struct slice state; config_next_item(&states, ',', &state);) {
+            if (slice_equals(state, word)) {
+                return colours[i][0];
+            }
+        }
+    }
+    return NULL;
+}
+
+void terminal_state(FILE *out, struct slice word)
+{
+    const char *colour = colour_of(word);
+    if (colour != NULL && !is_set("NO_COLOR") &&
+        !slice_equals_text(slice_text(is_set("TERM") ? getenv("TERM") : "dumb"), "dumb") &&
+        terminal_width(out) > 0) {
+        (void)fprintf(out, "\033[%sm%.*s\033[0m", colour, SLICE_ARGS(word));
+    } else {
+        (void)fprintf(out, "%.*s", SLICE_ARGS(word));
+    }
+}
+
+static size_t spaces_at(struct slice text)
+{
+    size_t count = 0;
+    while (count < text.size && text.data[count] == ' ') {
+        count++;
+    }
+    return count;
+}
+
+/* A command between backquotes is one word, so that it can be copied. */
+static struct slice word_at(struct slice text)
+{
+    size_t size = 0;
+    for (bool quoted = false; size < text.size && (quoted || text.data[size] != ' '); size++) {
+        quoted ^= text.data[size] == '`';
+    }
+    return slice_of(text.data, size);
+}
+
+void terminal_line(FILE *out, struct slice line, size_t hang)
+{
+    size_t width = terminal_width(out);
+    hang = hang > width / 2 ? width / 2 : hang;
+    for (size_t column = 0; line.size > 0;) {
+        size_t gap = spaces_at(line);
+        struct slice word = word_at(slice_from(line, gap));
+        size_t columns = terminal_columns(word);
+        line = slice_from(line, gap + word.size);
+        if (width > 0 && column > hang && column + gap + columns > width) {
+            (void)fputc('\n', out);
+            column = 0;
+            // A long command gives up its indentation before it overflows.
+            gap = hang + columns > width && columns <= width ? width - columns : hang;
+        } else if (column == 0 && gap == 0 && word.data[word.size - 1] == ':') {
+            terminal_state(out, slice_of(word.data, word.size - 1));
+            word = slice_text(":");
+        }
+        (void)fprintf(out, "%*s%.*s", (int)gap, "", SLICE_ARGS(word));
+        column += gap + columns;
+    }
+    (void)fputc('\n', out);
+}
+
+/* Where the second column of an indented line begins; 0 if it has none. */
+static size_t second_column(struct slice line)
+{
+    for (size_t at = spaces_at(line); at + 1 < line.size; at++) {
+        if (line.data[at] == ' ' && line.data[at + 1] == ' ') {
+            return at + spaces_at(slice_from(line, at));
+        }
+    }
+    return 0;
+}
+
+static struct slice next_line(struct slice *text)
+{
+    const uint8_t *end = memchr(text->data, '\n', text->size);
+    struct slice line = slice_of(text->data, end == NULL ? text->size : (size_t)(end - text->data));
+    *text = slice_from(*text, line.size + (end != NULL));
+    return line;
+}
+
+void terminal_page(FILE *out, struct slice text)
+{
+    if (terminal_width(out) == 0) {
+        (void)fwrite(text.data, 1, text.size, out);
+        return;
+    }
+    struct buf paragraph = {0};
+    while (text.size > 0) {
+        struct slice line = next_line(&text);
+        if (line.size == 0 || (line.data[0] == ' ' && second_column(line) == 0)) {
+            (void)fprintf(out, "%.*s\n", SLICE_ARGS(line));
+        } else if (line.data[0] == ' ') {
+            terminal_line(out, line, second_column(line));
+        } else {
+            buf_printf(&paragraph, "%s%.*s", paragraph.size > 0 ? " " : "", SLICE_ARGS(line));
+            if (strchr(".:", line.data[line.size - 1]) != NULL || text.size == 0 ||
+                strchr(" \n", text.data[0]) != NULL) {
+                terminal_line(out, buf_slice(&paragraph), 0);
+                buf_clear(&paragraph);
+            }
+        }
+    }
+    buf_close(&paragraph);
+}

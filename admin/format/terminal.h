@@ -1,0 +1,28 @@
+/* Fits output to a person's terminal. Anything else gets the same bytes as before: a pipe, a file,
+ * a terminal without a size, as `docker exec -t` gives a script, and any stream while
+ * RAFTMQ_OUTPUT_VERSION is set. Any thread. */
+#ifndef ADMIN_FORMAT_TERMINAL_H
+#define ADMIN_FORMAT_TERMINAL_H
+
+#include "common/base/slice.h"
+
+#include <stdio.h>
+
+/* In columns; 0 if output to this stream must stay as it is. */
+size_t terminal_width(FILE *out);
+
+/* The columns that a text takes. */
+size_t terminal_columns(struct slice text);
+
+/* Prints a line and its end. It breaks at spaces, but not in a `command`, and indents the further
+ * lines by `hang` columns. The first word is coloured if it is a state and ends with a colon. */
+void terminal_line(FILE *out, struct slice line, size_t hang);
+
+/* Prints a word, in colour if it is a state. NO_COLOR and TERM=dumb turn colours off. */
+void terminal_state(FILE *out, struct slice word);
+
+/* Prints help. It fills paragraphs anew, and wraps the second column of an indented line. Other
+ * indented lines are commands, and stay whole. */
+void terminal_page(FILE *out, struct slice text);
+
+#endif

@@ -1,0 +1,109 @@
+"""What a person sees on a terminal of 80 columns, and what their shell completes."""
+
+import contextlib
+import os
+import pty
+import re
+import shutil
+import subprocess
+import sys
+import termios
+
+import pytest
+
+from tests.testkit.cli.command_table import commands
+from tests.testkit.cluster import BINARIES, Cluster
+from tests.testkit.paths import ROOT
+
+CLI = os.path.join(BINARIES, "raftmq")
+
+
+def on_terminal(*words, columns=80, **variables):
+    ours, theirs = pty.openpty()
+    termios.tcsetwinsize(theirs, (24, columns))
+    shown = b""
+    with subprocess.Popen([CLI, *words], stdin=subprocess.DEVNULL, stdout=theirs, stderr=theirs,
+                          env={"TERM": "xterm", **variables}), contextlib.suppress(OSError):
+        os.close(theirs)
+        while part := os.read(ours, 65536):
+            shown += part
+    os.close(ours)
+    return shown.decode().replace("\r\n", "\n")
+
+
+def too_long(text):
+    """A command stays whole, so that it can be copied."""
+    return [line for line in text.splitlines() if len(line) > 80
+            and not re.match(r" *(REMEDY: |.*\| )?`?raftmq ", line)]
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster() as started:
+        started.wait_ready()
+        started.create_topic("Orders", 1)
+        started.cli("group", "create", "shipping")
+        started.cli("txn", "send", "Orders", "paid", "--open", "--keys", "order-1")
+        yield started
+
+
+def test_help_fits_and_keeps_its_words():
+    for words in ["help"], ["help", "all"], ["help", "mqadmin"], ["help", "topic"], *(
+            [*name.split(), "--help"] for name in commands()):
+        shown = on_terminal(*words)
+        assert too_long(shown) == [], words
+        assert shown.split() == subprocess.check_output([CLI, *words], text=True).split()
+
+
+@pytest.mark.parametrize("line", [
+    "doctor", "doctor --all", "doctor --list", "txn list", "cluster status", "group list",
+    "topic describe Orders", "message trace Orders order-1", "config list", "topic describe Odrers"])
+def test_a_command_fits(cluster, line):
+    assert too_long(on_terminal(*line.split(), "-n", cluster.namesrv, NO_COLOR="1")) == []
+
+
+def test_only_the_last_columns_give_way(cluster):
+    words = "txn", "list", "-n", cluster.namesrv
+    titles, row = cluster.cli("txn", "list").splitlines()
+    shown = on_terminal(*words, NO_COLOR="1").splitlines()
+    assert titles.startswith(shown[0])
+    assert row.split()[0] == shown[1].split()[0]
+    assert titles.split()[-1] in " ".join(shown[2:])
+    assert "\033[33mpending\033[0m" in on_terminal(*words)
+    for script in on_terminal(*words, columns=0), on_terminal(*words, RAFTMQ_OUTPUT_VERSION="0.7"):
+        assert script.splitlines()[0] == titles
+        assert "\033" not in script
+
+
+def test_a_body_moves_below_its_row(cluster):
+    cluster.cli("message", "send", "Orders", "a body that is too long for the last column")
+    assert "\n  BODY: a body that is too long" in on_terminal(
+        "message", "pop", "Orders", "shipping", "-n", cluster.namesrv)
+
+
+COMPLETIONS = {
+    "mess": "message", "message ta": "tail", "help top": "topic", "topic describe Or": "Orders",
+    "message pop Orders sh": "shipping", "offset reset -g shipping -T Or": "Orders",
+    "offset reset --group sh": "shipping", "message reconcile -g shipping Or": "Orders",
+    "config set autoCreateT": "autoCreateTopicEnable", "txn list --sta": "--state", "txn list -o j": "json",
+    "txn list -b broker-c": "broker-c", "txn resolve rol": "rollback", "user list --x": ""}
+SHELLS = {
+    "bash": """. {share}/bash-completion/completions/raftmq; COMP_LINE=$1 COMP_POINT=${{#1}}
+               _raftmq raftmq "${{1##* }}"; echo "${{COMPREPLY[@]}}" """,
+    "zsh": """compadd() {{ echo $found }}; _files() {{ }}; words=(${{=1}}); CURRENT=$#words
+              PREFIX=$words[-1]; . {share}/zsh/vendor-completions/_raftmq""",
+    "fish": "source {share}/fish/vendor_completions.d/raftmq.fish; complete -C $argv[2]"}
+
+
+@pytest.mark.parametrize("shell", ["bash", *(
+    pytest.param(shell, marks=pytest.mark.long) for shell in ("zsh", "fish"))])
+def test_a_shell_completes_names(cluster, tmp_path, shell):
+    if not shutil.which(shell):
+        pytest.skip(f"{shell} is not installed")
+    subprocess.run([sys.executable, "-B", ROOT / "deploy/reference.py", "--bin", BINARIES,
+                    "--share", tmp_path], check=True)
+    environment = {"PATH": f"{BINARIES}:{os.environ['PATH']}", "HOME": str(tmp_path)}
+    assert {line: subprocess.check_output(
+        [shell, "-c", SHELLS[shell].format(share=tmp_path), shell,
+         f"raftmq -n {cluster.namesrv} {line}"], env=environment, text=True).strip()
+        for line in COMPLETIONS} == COMPLETIONS
