@@ -184,8 +184,7 @@ enum status process_end_transaction(struct broker *broker, struct request *reque
         return status;
     }
     entry_put_end(entry, &end);
-    const struct waiter waiter = {
-        .done = reply_with_status, .to = request->to, .rides = request->to.oneway};
+    const struct waiter waiter = {.done = reply_with_status, .to = request->to};
     proposer_add(&broker->proposer, &waiter);
     return STATUS_PENDING;
 }

@@ -30,8 +30,8 @@ static void only_what_no_client_awaits_rides(void **state)
     assert_false(proposer_only_riders(proposer));
 
     leader->room = false;
-    send_end(pipe, &halves[1], COMMAND_FLAG_ONEWAY);
-    assert_true(proposer_only_riders(proposer));
+    send_end(pipe, &halves[1], COMMAND_FLAG_ONEWAY); // A consumer awaits it.
+    assert_false(proposer_only_riders(proposer));
     send_end(pipe, &halves[2], 0);
     assert_false(proposer_only_riders(proposer));
     leader->room = true;
