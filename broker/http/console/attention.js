@@ -38,13 +38,19 @@ const withCode = (text) => text.split("`").map((part, index) => index % 2 ? h("c
 const row = (label, tone, ...content) =>
   h("li", {}, h("span", {}, badge(label, tone)), h("div", "wrap", ...content));
 
+/** Names the button instead of the command that it runs. @param {string} remedy @param {string} label */
+const withButton = (remedy, label) => remedy.replace(/`raftmq offset skip [^`]*`/g, () => t`the button “${label}”`);
+
 /** @param {Finding} finding @param {string[]} skippable */
 function findingRow(finding, skippable = []) {
   const { detail, remedy } = wordsOf(finding);
   const target = targetOf(finding);
   const elsewhere = target && target !== location.hash.split("?")[0];
+  const blockers = blockerRows(finding, skippable);
+  const skip = blockers.map((each) => each.querySelector("button")?.textContent).find(Boolean);
   const element = row(...SEVERITIES[finding.severity], elsewhere ? h("a", { href: target }, detail) : detail,
-    h("small", {}, ...withCode(remedy)), ...blockerRows(finding, skippable));
+    h("small", {}, ...withCode(skip ? withButton(remedy, skip) : remedy)),
+    ...blockers);
   element.title = finding.code;
   return element;
 }

@@ -1,6 +1,6 @@
 // The words of a finding. The API gives them in English; Chinese is made from the evidence.
 import { chinese, term } from "./language.js";
-import { duration } from "./ui.js";
+import { duration, timeText } from "./ui.js";
 import { APPLICATION_FINDINGS } from "./zh-applications.js";
 import { CLUSTER_FINDINGS } from "./zh-cluster.js";
 
@@ -15,7 +15,7 @@ function show(name, value) {
       (value.length > ITEMS_SHOWN ? "…" : "");
   }
   if (typeof value === "number") {
-    return (/Time$/).test(name) ? new Date(value).toLocaleString("sv")
+    return (/Time$/).test(name) ? timeText(value)
       : (/Ms$/).test(name) ? duration(value) : String(value);
   }
   return typeof value !== "string" ? "" : TERMS.includes(name) ? term(value) : value;

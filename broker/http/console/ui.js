@@ -128,12 +128,19 @@ export function duration(ms) {
   return spanText(first < 0 ? `${ms}ms` : parts.slice(first, first + 2).join(" "));
 }
 
+/** Local time in ISO 8601 order, with its zone. @param {number} ms */
+export function timeText(ms, precise = false) {
+  const date = new Date(ms);
+  const east = -date.getTimezoneOffset();
+  const offset = new Date(Math.abs(east) * 60000).toISOString().slice(11, 16);
+  const zone = east === 0 ? "UTC" : (east > 0 ? "+" : "-") + offset;
+  return `${date.toLocaleString("sv")}${precise ? date.toISOString().slice(-5, -1) : ""} ${zone}`;
+}
+
 /** Local time, with UTC as the tooltip. @param {number} ms */
 export function time(ms, precise = false) {
   if (ms <= 0) return "–";
-  const date = new Date(ms);
-  const iso = date.toISOString();
-  return h("time", { title: iso }, date.toLocaleString("sv") + (precise ? iso.slice(-5, -1) : "")); // ISO 8601 order.
+  return h("time", { title: new Date(ms).toISOString() }, timeText(ms, precise));
 }
 
 /** @param {string} text @param {Tone} tone */

@@ -68,6 +68,7 @@ export const TEXTS = {
   "Critical": "严重",
   "Doctor": "诊断",
   "Lag": "堆积量",
+  "the button “{}”": "“{0}”按钮",
   "Needs attention": "待处理事项",
   "Note": "提示",
   "Nothing is wrong with the cluster or its applications.": "集群及其应用均未发现问题。",
