@@ -1,5 +1,6 @@
 """What the README's commands do on hosts other than this one, whose programs are mocks."""
 
+import os
 import shutil
 import subprocess
 
@@ -118,13 +119,37 @@ def test_libraft_is_fetched_once_and_not_installed(ubuntu):
 
 
 def test_without_backports_debian_13_serves_where_glibc_allows(ubuntu):
-    ubuntu.mock("deploy/sysroot", f'[ "$3" = trixie ] || exit 77\n{UNPACK}')
+    ubuntu.mock("deploy/sysroot", f'[ "$1 $3" = "--only trixie" ] || exit 77\n{UNPACK}')
     ubuntu.mock("getconf", "echo glibc 2.36")
     assert "in a Debian container" in ubuntu.run("deploy/demo")
     assert "cmake" not in str(ubuntu.calls("apt-get"))
     ubuntu.mock("getconf", "echo glibc 2.39")
     ubuntu.run("deploy/install-packages", "build")
     assert (ubuntu.clone / "build/libraft/pkgconfig/raft.pc").exists()
+
+
+@pytest.mark.long
+def test_without_backports_an_older_glibc_builds_the_source(tmp_path):
+    require("apt-get")
+    host = Host(tmp_path)
+    sysroot = shutil.copy(ROOT / "deploy/sysroot", tmp_path)
+    host.mock("deploy/sysroot", f'[ "$1" = --source ] || exit 77\nexec {sysroot} "$@"')
+    host.mock("getconf", "echo glibc 2.36")
+    subprocess.run([host.clone / "deploy/fetch-libraft"], check=True,
+                   env=os.environ | {"PATH": f"{host.bin}:{os.environ['PATH']}"})
+    root = host.clone / "build/libraft"
+    assert "Version: 0.22.1" in (root / "pkgconfig/raft.pc").read_text()
+    assert "raft_step" in subprocess.check_output(["nm", root / "static/libraft.a"], text=True)
+    assert subprocess.check_output(
+        ["dpkg-query", f"--admindir={root}/var/lib/dpkg", "-Wf", "${source:Package}", "libraft0"],
+        text=True) == "raft"
+
+
+def test_a_package_that_another_provides_is_not_installed_again(ubuntu):
+    ubuntu.mock("dpkg-query", '[ $# = 3 ] && echo "install ok installed libmsgpack-dev (= 4.0),"')
+    ubuntu.run("deploy/install-packages", "build")
+    assert "cmake" in str(ubuntu.calls("apt-get"))
+    assert "libmsgpack-dev" not in str(ubuntu.calls("apt-get"))
 
 
 def test_a_distribution_that_is_too_old_gets_no_package(ubuntu):
