@@ -1,9 +1,9 @@
-"""The README's plot: the p99 of stock transactions against their rate, from 1 to 256 senders.
+"""The README's plot: the time from a transaction's send to its listener, at fixed offered rates.
 
-    python3 -m tests.bench.curve            measures, in about 25 minutes
+    python3 -m tests.bench.curve            measures, in about 20 minutes
     python3 -m tests.bench.curve --docs     writes the plot and the table of the last run
 
-Two of Apache's clusters do not fit into the memory together, so each takes turns with raftmq's two.
+Two of Apache's clusters do not fit into the memory together, so each takes turns with raftmq's.
 It needs root, and what tests.bench.compare needs."""
 
 import argparse
@@ -16,17 +16,19 @@ import signal
 import statistics
 import sys
 import threading
+import time
 from collections.abc import Iterator
 
 from tests.bench import compare, curve_report, drivers, jars, machine, systems
 from tests.bench.apache_system import rocketmq
-from tests.bench.curve_report import DEFAULT, ONE_GROUP, SENDERS, SYNCED, UNSYNCED, Turn
+from tests.bench.curve_report import DEFAULT, FLAT_OUT, RATES, SYNCED, UNSYNCED, Turn
 from tests.bench.windows import Load
 from tests.bench.workloads import APACHE_REPLICATED, WORKLOADS
 
 RESULTS = jars.PLACE / "curve.json"
-WARM_SENDERS = 32
-POINT_SECONDS = 3
+SENDERS = 64
+WINDOW_SECONDS = 2
+POINT_WINDOWS = 3
 WARM_UP_SECONDS, APACHE_WARM_UP_SECONDS = 80, 300
 PATIENCE_SECONDS = 120
 
@@ -36,18 +38,18 @@ class Side:
     spare CPU time, because they take some even when they are idle."""
 
     def __init__(self, stack: contextlib.ExitStack, name: str) -> None:
-        workload = dataclasses.replace(WORKLOADS["stock-one" if name == ONE_GROUP else "stock"],
-                                       depth=max(SENDERS))
+        workload = dataclasses.replace(WORKLOADS["stock"], depth=SENDERS)
         self.name = name
         self.is_apache = name in (UNSYNCED, SYNCED)
         self.system = stack.enter_context(
             rocketmq(workload, APACHE_REPLICATED, "SYNC_FLUSH" if name == SYNCED else "ASYNC_FLUSH")
             if self.is_apache else systems.raftmq(workload, 3, systems.BINARIES))
-        self.driving = stack.enter_context(drivers.driving(self.system, workload, 1, java=True))
+        self.driving = stack.enter_context(
+            drivers.driving(self.system, workload, WINDOW_SECONDS, java=True))
         self.loads: queue.Queue[Load] = queue.Queue()
         threading.Thread(target=self._listen, daemon=True).start()
-        warm = self._windows(0, WARM_SENDERS,
-                             APACHE_WARM_UP_SECONDS if self.is_apache else WARM_UP_SECONDS)
+        seconds = APACHE_WARM_UP_SECONDS if self.is_apache else WARM_UP_SECONDS
+        warm = self._windows(FLAT_OUT, SENDERS, seconds // WINDOW_SECONDS)
         print(f"{name} warmed up:", *(round(load.rate) for load in warm[4::10]), flush=True)
         self._rest()
 
@@ -82,34 +84,39 @@ class Side:
         self._schedule(os.SCHED_IDLE)
         os.sync()
 
+    def _cpu_seconds(self) -> list[float]:
+        return [machine.cpu_seconds([node.pid]) for node in self.system.nodes]
+
     def sweep(self) -> Iterator[Turn]:
         self._schedule(os.SCHED_OTHER)
-        self._windows(0, WARM_SENDERS, 1)
-        for senders in SENDERS:
-            loads = self._windows(0, senders, POINT_SECONDS)
-            yield Turn(self.name, senders, statistics.mean(load.rate for load in loads),
-                       statistics.median(load.p99_ms for load in loads),
-                       statistics.mean(load.delivered_rate for load in loads),
-                       sum(load.failed for load in loads))
+        for offered in *RATES, FLAT_OUT:
+            self._windows(offered, SENDERS, 0)
+            began, before = time.monotonic(), self._cpu_seconds()
+            loads = [self._next() for _ in range(POINT_WINDOWS)]
+            used = max(now - then for now, then in zip(self._cpu_seconds(), before, strict=True))
+            yield Turn(self.name, offered, statistics.mean(load.delivered_rate for load in loads),
+                       statistics.median(load.delivery_p50_ms for load in loads),
+                       statistics.median(load.delivery_p99_ms for load in loads),
+                       sum(load.failed for load in loads), used / (time.monotonic() - began),
+                       max(machine.private_megabytes(node.pid) for node in self.system.nodes))
         self._rest()
 
 
 def measure(rounds: int) -> Iterator[Turn]:
     with contextlib.ExitStack() as stack:
-        ours = [Side(stack, name) for name in (DEFAULT, ONE_GROUP)]
+        ours = Side(stack, DEFAULT)
         for name in UNSYNCED, SYNCED:
             with contextlib.ExitStack() as own_stack:
                 theirs = Side(own_stack, name)
                 for _ in range(rounds):
-                    ours.reverse()
-                    for side in ours[0], theirs:
+                    for side in ours, theirs:
                         yield from side.sweep()
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=4, help="turns of each system (4)")
+    parser.add_argument("--rounds", type=int, default=2, help="turns of each system (2)")
     parser.add_argument("--docs", action="store_true")
     options = parser.parse_args()
     if options.docs:
