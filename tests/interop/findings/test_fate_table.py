@@ -94,7 +94,7 @@ class Table:
             if number in finished:
                 return "finished"
             if number in self.given_up[cell]:
-                return "given up"
+                return "unknown" if cell.topic == "overtaken" else "given up"  # A listener has it.
             if number in self.remedied[cell]:
                 return "due to be finished after its remedy"
             return self.unfinished(cell, number, finished) or "due to be finished"
@@ -186,7 +186,8 @@ class Table:
             # The others take no copies, and a pull consumer applies its filter to them too.
             if cell.way in RETRY and cell != ("pull", "tag-resent"):
                 self.wrong[str(cell)].append(f"no remedy in {row}")
-        elif self.act(cell, *shlex.split(row["remedy"])[1:]):
+        # That consumer is offered a copy until it has first pulled its retry topic, and drops it.
+        elif self.act(cell, *shlex.split(row["remedy"])[1:]) and cell != ("pull", "tag-resent"):
             self.remedied[cell].add(number)
             self.given_up[cell].discard(number)
 
