@@ -25,11 +25,6 @@ static inline int64_t i64_max(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-static inline int32_t i32_min(int32_t a, int32_t b)
-{
-    return a < b ? a : b;
-}
-
 static inline int32_t i32_max(int32_t a, int32_t b)
 {
     return a > b ? a : b;

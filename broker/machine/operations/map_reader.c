@@ -79,16 +79,6 @@ int64_t map_reader_i64(struct map_reader *reader)
     return (int64_t)value;
 }
 
-int32_t map_reader_i32(struct map_reader *reader)
-{
-    int64_t value = map_reader_i64(reader);
-    if (value < INT32_MIN || value > INT32_MAX) {
-        reader->failed = true;
-        return 0;
-    }
-    return (int32_t)value;
-}
-
 bool map_reader_bool(struct map_reader *reader)
 {
     uint8_t format = take_u8(reader);
@@ -135,11 +125,6 @@ uint32_t map_reader_array(struct map_reader *reader, uint32_t count_max)
         return 0;
     }
     return count;
-}
-
-void map_reader_fail(struct map_reader *reader)
-{
-    reader->failed = true;
 }
 
 enum status map_reader_end(const struct map_reader *reader, uint32_t key_count)

@@ -27,15 +27,11 @@ bool map_reader_key(struct map_reader *reader, uint32_t *key);
 /* The value of the key just read. After an error they are zero. */
 uint64_t map_reader_u64(struct map_reader *reader);
 int64_t map_reader_i64(struct map_reader *reader);
-int32_t map_reader_i32(struct map_reader *reader);
 bool map_reader_bool(struct map_reader *reader);
 /* Borrows from the bytes. */
 struct slice map_reader_text(struct map_reader *reader, size_t size_max);
 /* The array's elements follow, to be read one by one. */
 uint32_t map_reader_array(struct map_reader *reader, uint32_t count_max);
-
-/* A value or key that has no meaning here. */
-void map_reader_fail(struct map_reader *reader);
 
 /* Did the map have exactly the keys 1 … key_count, and nothing behind it?
  * Errors: STATUS_MALFORMED. */
