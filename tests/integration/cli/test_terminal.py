@@ -1,34 +1,17 @@
 """What a person sees on a terminal of 80 columns, and what their shell completes."""
 
-import contextlib
 import os
-import pty
 import re
 import shutil
 import subprocess
 import sys
-import termios
 
 import pytest
 
 from tests.testkit.cli.command_table import commands
+from tests.testkit.cli.terminal import CLI, on_terminal
 from tests.testkit.cluster import BINARIES, Cluster
 from tests.testkit.paths import ROOT
-
-CLI = os.path.join(BINARIES, "raftmq")
-
-
-def on_terminal(*words, columns=80, **variables):
-    ours, theirs = pty.openpty()
-    termios.tcsetwinsize(theirs, (24, columns))
-    shown = b""
-    with subprocess.Popen([CLI, *words], stdin=subprocess.DEVNULL, stdout=theirs, stderr=theirs,
-                          env={"TERM": "xterm", **variables}), contextlib.suppress(OSError):
-        os.close(theirs)
-        while part := os.read(ours, 65536):
-            shown += part
-    os.close(ours)
-    return shown.decode().replace("\r\n", "\n")
 
 
 def too_long(text):
