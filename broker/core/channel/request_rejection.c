@@ -15,7 +15,9 @@ void request_count_rejection(struct broker *broker, const struct reply_to *to,
         .port = REJECTED_AT_BROKER, .topic = about->topic, .group = about->group};
     bool of_application = request_has_trait(to->code, REQ_OF_APPLICATION) &&
                           !slice_equals_text(about->group, GROUP_TOOLS);
-    if (about->counted || !rejection_of_response(to->code, of_application, response, &rejection)) {
+    // Agents and gateways probe a replica with a request that only nameservers serve.
+    if (about->counted || to->code == REQUEST_BROKER_HEARTBEAT ||
+        !rejection_of_response(to->code, of_application, response, &rejection)) {
         return;
     }
     const struct channel *channel = channels_find(&broker->channels, to->channel_id);
@@ -28,7 +30,7 @@ void request_count_rejection(struct broker *broker, const struct reply_to *to,
         rejection.weight = REJECTION_OF_SETUP;
         rejection.topic = (struct slice){0};
     }
-    if (about->has_finding ||
+    if (about->has_finding || to->code == REQUEST_RAFTMQ_FORWARD_HELLO ||
         (channel != NULL && (channel->has_cluster_key || channel->member_id != 0))) {
         rejection.weight = REJECTION_LISTED;
     }

@@ -103,6 +103,10 @@ static bool is_retiring(size_t group)
 static void judge_group(size_t index, struct tracked *topic, size_t group, int32_t queues)
 {
     struct history *history = &topic->of[group];
+    // A route without a group that is gone does not show that the nameserver knows of a deletion.
+    if (queues == 0 && !topic->ordered && keys.unreached_us[index][group] >= UNREACHED_US) {
+        return;
+    }
     for (size_t step = history->floor[index]; step <= history->last; step++) {
         if (history->queues[step] == queues) {
             history->floor[index] = step;
@@ -110,8 +114,7 @@ static void judge_group(size_t index, struct tracked *topic, size_t group, int32
             return;
         }
     }
-    bool gone = !topic->ordered && keys.unreached_us[index][group] >= UNREACHED_US;
-    if (queues != 0 || !(gone || is_retiring(group))) {
+    if (queues != 0 || !is_retiring(group)) {
         sim_violation("keys", "%s gives %s %d queues in %s, after clients were given %d",
                       sim_nameserver_host(index)->name, topic->name.text, queues,
                       sim_group_name(group), history->queues[history->floor[index]]);
