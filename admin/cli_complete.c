@@ -20,6 +20,7 @@ static const struct lister {
     {"group", "list", "group", "group,GROUP,CONSUMER-GROUP"},
     {"leader", "show", "group", "broker,via,BROKER,broker-group NAME"},
     {"config", "list", "key", "config KEY"},
+    {"txn", "list", "id", "TRANSACTION"},
     {"user", "list", "username", "user,USER,user NAME"},
     {"profile", "list", "profile", "profile,profile NAME"},
 };
@@ -27,6 +28,7 @@ static const struct lister {
 struct completion {
     FILE *out;
     const char *typed;
+    bool helps; /* The line begins with `help`. */
     const char *noun;
     const struct cli_command *command;
     const struct cli_flag *open_flag;                     /* It awaits its value. */
@@ -39,7 +41,7 @@ struct completion {
 static void offer(const struct completion *completion, const char *prefix, const char *name)
 {
     static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.%@";
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.%@:";
     char word[320];
     (void)snprintf(word, sizeof word, "%s%s", prefix, name);
     if (name[0] != '\0' && name[strspn(name, plain)] == '\0' &&
@@ -86,7 +88,9 @@ static void read_word(struct completion *completion, char *word)
         }
     } else if (completion->command != NULL) {
         completion->arguments++;
-    } else if (completion->noun != NULL || strcmp(word, "help") != 0) {
+    } else if (completion->noun == NULL && strcmp(word, "help") == 0) {
+        completion->helps = true;
+    } else {
         const char *verb = completion->noun == NULL ? "" : word;
         completion->noun = completion->noun == NULL ? word : completion->noun;
         for (const struct cli_command *each = NULL; (each = cli_command_next(each)) != NULL;) {
@@ -103,7 +107,7 @@ static void offer_listed(struct completion *completion, const struct lister *lis
     size_t size = 0;
     FILE *out = open_memstream(&text, &size);
     FILE *err = fopen("/dev/null", "we");
-    const char *const own[] = {lister->noun, lister->verb, "--output=json", "--timeout=1000"};
+    const char *const own[] = {lister->noun, lister->verb, "--output=json", "--timeout=500"};
     bool local = strcmp(lister->noun, "profile") == 0;
     int count = local ? 1 : completion->word_count;
     for (size_t i = 0; i < OUTPUT_COUNT(own) - local; i++) {
@@ -175,7 +179,10 @@ static void offer_flags(const struct completion *completion, const struct cli_fl
 static void offer_commands(const struct completion *completion)
 {
     const char *last = "";
-    offer(completion, "", completion->noun == NULL ? "help" : "");
+    if (completion->noun == NULL) {
+        offer(completion, "", completion->helps ? "all" : "help");
+        offer(completion, "", completion->helps ? "mqadmin" : "");
+    }
     for (const struct cli_command *each = NULL; (each = cli_command_next(each)) != NULL;) {
         if (completion->noun == NULL && strcmp(each->noun, last) != 0) {
             offer(completion, "", last = each->noun);

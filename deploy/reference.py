@@ -24,26 +24,29 @@ SERVER_COMPLETION = "complete -o default -W '%s' %s\n"
 COMPLETION = {
     "bash-completion/completions/raftmq": """\
 _raftmq() {
-    local words=("${COMP_WORDS[@]:1:COMP_CWORD-1}")
+    local words=("${COMP_WORDS[@]:1:COMP_CWORD-1}") typed=$2
     if [[ ${COMP_LINE-} ]]; then # COMP_WORDS splits an address at its colon.
         local line=${COMP_LINE:0:COMP_POINT}
+        line=${line//[\\"\\']/}
         read -ra words <<<"${line% *}"
-        words=("${words[@]:1}")
+        words=("${words[@]:1}") typed=${line##* }
     fi
-    mapfile -t COMPREPLY < <("$1" __complete "${words[@]}" "$2")
+    mapfile -t COMPREPLY < <("${1/#\\~/$HOME}" __complete "${words[@]}" "$typed" 2>/dev/null)
+    COMPREPLY=("${COMPREPLY[@]#"${typed%"$2"}"}")
 }
 complete -o default -F _raftmq raftmq
 """,
     "zsh/vendor-completions/_raftmq": """\
 #compdef raftmq
-local -a found=(${(f)"$($words[1] __complete "${(@Q)words[2,CURRENT-1]}" "$PREFIX")"})
+local -a found=(${(f)"$(${~words[1]} __complete "${(@Q)words[2,CURRENT-1]}" "$PREFIX" 2>&-)"})
 if (( $#found )); then compadd -a found; else _files; fi
 """,
     "fish/vendor_completions.d/raftmq.fish": """\
 function __raftmq_words
     set -l words (commandline -opc)
     set -l typed (commandline -ct)
-    $words[1] __complete $words[2..] "$typed"
+    set -l program (string replace -r '^~' $HOME $words[1])
+    $program __complete $words[2..] "$typed" 2>/dev/null
 end
 complete -c raftmq -n 'set -g __raftmq_found (__raftmq_words); set -q __raftmq_found[1]' \\
     -f -a '$__raftmq_found'

@@ -95,92 +95,114 @@ static void pad(FILE *out, size_t count)
     fprintf(out, "%*s", (int)count, "");
 }
 
+/* A table's columns that fit its terminal, and the column at which the next would begin. */
+struct layout {
+    size_t widths[COLUMNS_MAX];
+    size_t shown;
+    size_t end;
+};
+
+static struct layout measure(size_t room, const json_t *rows, const struct column *columns,
+                             size_t count)
+{
+    struct layout layout = {0};
+    struct buf text = {0};
+    for (size_t c = 0; c < count; c = ++layout.shown) {
+        size_t needed = layout.widths[c] = strlen(columns[c].title);
+        for (size_t r = 0; r < json_array_size(rows); r++) {
+            cell(json_array_get(rows, r), columns[c].key, &text);
+            layout.widths[c] = u64_max(layout.widths[c], width_of(buf_slice(&text)));
+            needed = u64_max(needed, room > 0 ? terminal_columns(buf_slice(&text)) : 0);
+        }
+        if (room > 0 && c > 0 && layout.end + needed > room) {
+            break;
+        }
+        layout.end += needed + 2;
+    }
+    buf_close(&text);
+    return layout;
+}
+
 static bool is_among(const char *key, const char *keys)
 {
     const char *found = strstr(keys, key);
     return found != NULL && found > keys && found[-1] == ' ' && found[strlen(key)] == ' ';
 }
 
-/* Returns how many columns fit the terminal, and sets their widths. The first always stays. */
-static size_t measure(FILE *out, const json_t *rows, const struct column *columns, size_t count,
-                      size_t *widths)
+static bool is_uniform(const json_t *rows, const char *key)
 {
-    size_t room = terminal_width(out);
-    size_t used = 0;
-    size_t c = 0;
-    struct buf text = {0};
-    for (; c < count; c++) {
-        widths[c] = strlen(columns[c].title);
-        size_t needed = widths[c];
-        for (size_t r = 0; r < json_array_size(rows); r++) {
-            cell(json_array_get(rows, r), columns[c].key, &text);
-            widths[c] = u64_max(widths[c], width_of(buf_slice(&text)));
-            needed = u64_max(needed, room > 0 ? terminal_columns(buf_slice(&text)) : 0);
-        }
-        if (room > 0 && c > 0 && used + needed > room) {
-            break;
-        }
-        used += needed + 2;
+    const json_t *first = member(json_array_get(rows, 0), key);
+    bool same = json_array_size(rows) > 1;
+    for (size_t r = 1; same && r < json_array_size(rows); r++) {
+        const json_t *value = member(json_array_get(rows, r), key);
+        same = value == first || json_equal(value, first);
     }
-    buf_close(&text);
-    return c;
+    return same;
 }
 
-/* A person runs the command to read these, so they move below their row if they do not fit. */
-static bool is_content(const struct column *column)
-{
-    return is_among(column->key, " body remedy detail error text value why health result removed ");
-}
-
-static void put_content(FILE *out, const json_t *row, const struct column *column)
+/* Prints the cells of these columns as "TITLE: value", after `lead`. */
+static void put_overflow(FILE *out, const char *lead, const json_t *row,
+                         const struct column *columns, uint32_t chosen)
 {
     struct buf text = {0};
-    struct buf line = {0};
-    cell(row, column->key, &text);
-    bool is_command = slice_starts_with(buf_slice(&text), "raftmq ");
-    buf_printf(&line, "  %s: %.*s", column->title, SLICE_ARGS(text));
-    if (is_command) {
-        fprintf(out, "%s\n", buf_text(&line));
-    } else if (text.size > 0 && !slice_equals_text(buf_slice(&text), "-")) {
-        terminal_line(out, buf_slice(&line), 4);
-    }
-    buf_close(&line);
-    buf_close(&text);
-}
-
-static void name_hidden(const struct column *columns, size_t count)
-{
-    struct buf titles = {0};
-    for (size_t c = 0; c < count; c++) {
-        if (!is_content(&columns[c])) {
-            buf_printf(&titles, "%s%s", titles.size > 0 ? ", " : "", columns[c].title);
+    size_t column = 0;
+    for (size_t c = 0; chosen >> c != 0; c++) {
+        cell(row, columns[c].key, &text);
+        struct slice value = buf_slice(&text);
+        if ((chosen >> c & 1) == 0 || value.size == 0 || slice_equals_text(value, "-")) {
+            continue;
+        }
+        size_t label = strlen(columns[c].title) + 4;
+        if (column == 0) {
+            column = (size_t)fprintf(out, "%s", lead);
+        }
+        if (column > 0 && column + label + terminal_columns(value) > terminal_width(out)) {
+            fputc('\n', out);
+            column = 0;
+        }
+        fprintf(out, "  %s: ", columns[c].title);
+        column += label;
+        if (is_among(columns[c].key, " body remedy ")) { // A person copies these.
+            fwrite(value.data, 1, value.size, out);
+            column += terminal_columns(value);
+        } else {
+            column = terminal_words(out, value, column, 4);
         }
     }
-    if (titles.size > 0) {
-        output_line(stderr, "Not shown: %s. Add `| cat` to see all.", buf_text(&titles));
-    }
-    buf_close(&titles);
+    fputs(column > 0 ? "\n" : "", out);
+    buf_close(&text);
 }
 
 void output_table(FILE *out, const json_t *rows, const struct column *columns, size_t count)
 {
+    enum { PROSE_WIDTH_MIN = 30 };
     ASSERT(count <= COLUMNS_MAX);
-    size_t widths[COLUMNS_MAX];
-    size_t shown = measure(out, rows, columns, count, widths);
+    size_t room = terminal_width(out);
+    const struct layout layout = measure(room, rows, columns, count);
+    bool wraps = layout.shown + 1 == count && layout.end + PROSE_WIDTH_MIN <= room &&
+                 is_among(columns[layout.shown].key, " detail error text why ");
+    size_t shown = layout.shown + wraps;
+    uint32_t own = 0;
+    uint32_t shared = 0;
     struct buf text = {0};
+    for (size_t c = shown; c < count; c++) {
+        *(is_uniform(rows, columns[c].key) ? &shared : &own) |= UINT32_C(1) << c;
+    }
     for (size_t c = 0; c < shown; c++) {
         fprintf(out, "%s", columns[c].title);
-        pad(out, c + 1 < shown ? widths[c] - strlen(columns[c].title) + 2 : 0);
+        pad(out, c + 1 < shown ? layout.widths[c] - strlen(columns[c].title) + 2 : 0);
     }
     fprintf(out, "\n");
     for (size_t r = 0; r < json_array_size(rows); r++) {
         const json_t *row = json_array_get(rows, r);
         for (size_t c = 0; c < shown; c++) {
             cell(row, columns[c].key, &text);
-            size_t space = widths[c] - width_of(buf_slice(&text));
+            size_t space = layout.widths[c] - width_of(buf_slice(&text));
             bool right = is_number(row, columns[c].key);
             pad(out, right ? space : 0);
-            if (is_among(columns[c].key, " state status health severity fate ")) {
+            if (c == layout.shown) {
+                (void)terminal_words(out, buf_slice(&text), layout.end, layout.end);
+            } else if (is_among(columns[c].key, " state status health severity fate ")) {
                 terminal_state(out, buf_slice(&text));
             } else {
                 fwrite(text.data, 1, text.size, out);
@@ -188,14 +210,10 @@ void output_table(FILE *out, const json_t *rows, const struct column *columns, s
             pad(out, c + 1 < shown ? (right ? 0 : space) + 2 : 0);
         }
         fprintf(out, "\n");
-        for (size_t c = shown; c < count; c++) {
-            if (is_content(&columns[c])) {
-                put_content(out, row, &columns[c]);
-            }
-        }
+        put_overflow(out, "", row, columns, own);
     }
+    put_overflow(out, "  In every row:", json_array_get(rows, 0), columns, shared);
     buf_close(&text);
-    name_hidden(columns + shown, json_array_size(rows) > 0 ? count - shown : 0);
 }
 
 /* What qsort() hands to the comparison of two rows. */

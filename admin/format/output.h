@@ -29,7 +29,7 @@ void output_changes(struct cli *cli, json_t *rows, const struct column *columns,
 void output_object(struct cli *cli, json_t *object, const struct column *members, size_t count);
 
 /* The table of rows that are part of something larger; not for JSON output. Borrows rows. On a
- * narrow terminal, the last columns give way, and standard error names them. */
+ * narrow terminal, the last columns move below their row. */
 void output_table(FILE *out, const json_t *rows, const struct column *columns, size_t count);
 
 /* Give the last row of a capped list the member `more`. The caller also says so on cli->err, in

@@ -24,7 +24,8 @@ size_t terminal_width(FILE *out)
 
 static bool is_wide(uint32_t code)
 {
-    return (code >= 0x2E80 && code <= 0xD7A3) || (code >= 0xFF01 && code <= 0xFF60);
+    return (code >= 0x2E80 && code <= 0xD7A3) || (code >= 0xFF01 && code <= 0xFF60) ||
+           code >= 0x1F300;
 }
 
 size_t terminal_columns(struct slice text)
@@ -76,21 +77,30 @@ static size_t spaces_at(struct slice text)
     return count;
 }
 
-/* A command between backquotes is one word, so that it can be copied. */
+/* A command is one word, so that it can be copied. It stands between backquotes, or in a hint such
+ * as "(see raftmq help)". */
 static struct slice word_at(struct slice text)
 {
     size_t size = 0;
-    for (bool quoted = false; size < text.size && (quoted || text.data[size] != ' '); size++) {
-        quoted ^= text.data[size] == '`';
+    for (; size < text.size && text.data[size] != ' '; size++) {
+        struct slice rest = slice_from(text, size + 1);
+        int end = text.data[size] == '`' ? '`' : ')';
+        if (end == '`' || (text.data[size] == '(' && slice_starts_with(rest, "see raftmq "))) {
+            const uint8_t *found = rest.size == 0 ? NULL : memchr(rest.data, end, rest.size);
+            size = found == NULL ? size : (size_t)(found - text.data);
+        }
     }
     return slice_of(text.data, size);
 }
 
-void terminal_line(FILE *out, struct slice line, size_t hang)
+size_t terminal_words(FILE *out, struct slice line, size_t column, size_t hang)
 {
     size_t width = terminal_width(out);
-    hang = hang > width / 2 ? width / 2 : hang;
-    for (size_t column = 0; line.size > 0;) {
+    if (column > 0 && column + line.size <= width) {
+        terminal_state(out, line);
+        return column + terminal_columns(line);
+    }
+    while (line.size > 0) {
         size_t gap = spaces_at(line);
         struct slice word = word_at(slice_from(line, gap));
         size_t columns = terminal_columns(word);
@@ -107,10 +117,17 @@ void terminal_line(FILE *out, struct slice line, size_t hang)
         (void)fprintf(out, "%*s%.*s", (int)gap, "", SLICE_ARGS(word));
         column += gap + columns;
     }
+    return column;
+}
+
+void terminal_line(FILE *out, struct slice line, size_t hang)
+{
+    size_t half = terminal_width(out) / 2;
+    (void)terminal_words(out, line, 0, hang > half ? half : hang);
     (void)fputc('\n', out);
 }
 
-/* Where the second column of an indented line begins; 0 if it has none. */
+/* Where the second column of a line begins; 0 if it has none. */
 static size_t second_column(struct slice line)
 {
     for (size_t at = spaces_at(line); at + 1 < line.size; at++) {
@@ -140,12 +157,13 @@ void terminal_page(FILE *out, struct slice text)
         struct slice line = next_line(&text);
         if (line.size == 0 || (line.data[0] == ' ' && second_column(line) == 0)) {
             (void)fprintf(out, "%.*s\n", SLICE_ARGS(line));
-        } else if (line.data[0] == ' ') {
+        } else if (second_column(line) > 0) {
             terminal_line(out, line, second_column(line));
         } else {
             buf_printf(&paragraph, "%s%.*s", paragraph.size > 0 ? " " : "", SLICE_ARGS(line));
             if (strchr(".:", line.data[line.size - 1]) != NULL || text.size == 0 ||
-                strchr(" \n", text.data[0]) != NULL) {
+                strchr(" \n", text.data[0]) != NULL ||
+                second_column(next_line(&(struct slice){text.data, text.size})) > 0) {
                 terminal_line(out, buf_slice(&paragraph), 0);
                 buf_clear(&paragraph);
             }

@@ -18,10 +18,13 @@ size_t terminal_columns(struct slice text);
  * lines by `hang` columns. The first word is coloured if it is a state and ends with a colon. */
 void terminal_line(FILE *out, struct slice line, size_t hang);
 
+/* The same from `column` on, without the end. Returns the column that it has reached. */
+size_t terminal_words(FILE *out, struct slice line, size_t column, size_t hang);
+
 /* Prints a word, in colour if it is a state. NO_COLOR and TERM=dumb turn colours off. */
 void terminal_state(FILE *out, struct slice word);
 
-/* Prints help. It fills paragraphs anew, and wraps the second column of an indented line. Other
+/* Prints help. It fills paragraphs anew, and wraps the second column of a table. Other
  * indented lines are commands, and stay whole. */
 void terminal_page(FILE *out, struct slice text);
 

@@ -6,6 +6,7 @@
 #include "admin/commands/dev/dev_settings.h"
 #include "admin/commands/dev/dev_topics.h"
 #include "admin/format/output.h"
+#include "admin/format/terminal.h"
 #include "admin/profile_advice.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
@@ -369,10 +370,11 @@ static bool cluster_ready(struct dev *dev, int leaders[MEMBERS_MAX])
 static void print_addresses(const struct dev *dev)
 {
     FILE *out = dev->cli->out;
+    bool is_narrow = terminal_width(out) > 0 && terminal_width(out) < 100;
     fprintf(out, "\n  nameserver  pid %-7d %s\n", dev->children[0].pid, dev->nameserver);
     for (int node = 1; node <= dev->options->nodes; node++) {
         fprintf(out, "  %-11s pid %-7d", dev->children[node].name, dev->children[node].pid);
-        for (int group = 0; group < dev_group_count(dev->options); group++) {
+        for (int group = 0; group < (is_narrow ? 1 : dev_group_count(dev->options)); group++) {
             fprintf(out, " 127.0.0.1:%d", dev_client_port(dev->options, node, group));
         }
         fprintf(out, "  http://127.0.0.1:%d/\n", dev_http_port(dev->options, node));

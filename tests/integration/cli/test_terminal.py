@@ -51,21 +51,31 @@ def test_only_the_last_columns_give_way(cluster):
     shown = on_terminal(*words, NO_COLOR="1").splitlines()
     assert titles.startswith(shown[0])
     assert row.split()[0] == shown[1].split()[0]
-    assert titles.split()[-1] in " ".join(shown[2:])
+    assert "WHY: parked" in " ".join(shown[2:])
     assert "\033[33mpending\033[0m" in on_terminal(*words)
     for script in on_terminal(*words, columns=0), on_terminal(*words, RAFTMQ_OUTPUT_VERSION="0.7"):
         assert script.splitlines()[0] == titles
         assert "\033" not in script
 
 
+def test_what_all_rows_share_stands_once(cluster):
+    shown = on_terminal("cluster", "status", "-n", cluster.namesrv, NO_COLOR="1")
+    assert "\n  In every row:  CAN-LOSE: 1  HEALTH: ok\n" in shown
+
+
+def test_a_table_in_the_help_keeps_its_rows():
+    assert re.search(r"(?m)^ *addBroker +broker-group add$", on_terminal("help", "mqadmin"))
+
+
 def test_a_body_moves_below_its_row(cluster):
     cluster.cli("message", "send", "Orders", "a body that is too long for the last column")
-    assert "\n  BODY: a body that is too long" in on_terminal(
+    assert "  BODY: a body that is too long" in on_terminal(
         "message", "pop", "Orders", "shipping", "-n", cluster.namesrv)
 
 
 COMPLETIONS = {
-    "mess": "message", "message ta": "tail", "help top": "topic", "topic describe Or": "Orders",
+    "mess": "message", "message ta": "tail", "help top": "topic", "help mq": "mqadmin",
+    "topic describe Or": "Orders",
     "message pop Orders sh": "shipping", "offset reset -g shipping -T Or": "Orders",
     "offset reset --group sh": "shipping", "message reconcile -g shipping Or": "Orders",
     "config set autoCreateT": "autoCreateTopicEnable", "txn list --sta": "--state", "txn list -o j": "json",
