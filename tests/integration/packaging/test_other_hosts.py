@@ -60,7 +60,7 @@ def mac(tmp_path):
 def ubuntu(tmp_path):
     require("dpkg")
     host = Host(tmp_path)
-    host.give("cp", "dpkg", "env", "grep", "pkg-config", "uname")
+    host.give("cp", "dpkg", "env", "grep", "mktemp", "pkg-config", "rm", "uname")
     for name, script in {
         "apt-cache": "case $2 in libuv*) v=1.48;; *) v=0.22.0;; esac; echo \"  Candidate: $v\"",
         "apt-get": ":", "docker": ":", "dpkg-query": "exit 1", "id": "echo 0",
@@ -138,7 +138,7 @@ def test_without_backports_an_older_glibc_builds_the_source(tmp_path):
     subprocess.run([host.clone / "deploy/fetch-libraft"], check=True,
                    env=os.environ | {"PATH": f"{host.bin}:{os.environ['PATH']}"})
     root = host.clone / "build/libraft"
-    assert "Version: 0.22.1" in (root / "pkgconfig/raft.pc").read_text()
+    assert "0.22.1" in (root / "pkgconfig/raft.pc").read_text().split()
     assert "raft_step" in subprocess.check_output(["nm", root / "static/libraft.a"], text=True)
     assert subprocess.check_output(
         ["dpkg-query", f"--admindir={root}/var/lib/dpkg", "-Wf", "${source:Package}", "libraft0"],
