@@ -88,6 +88,8 @@ struct conn {
     uint64_t login_ms;  /* The end of CONN_AWAITS_LOGIN. */
     uint32_t origin;
     bool failed_login;
+    bool changes_names;   /* Its logins have failed as several users. */
+    uint64_t failed_user; /* A hash of the last one's name. */
     bool trusted;
     const char *tls_rejection; /* See tls_rejection(). */
     const char *port;

@@ -76,7 +76,8 @@ static struct slice login_of(const struct conn *conn, const struct command *requ
     return slice_of(key, 2 * sizeof key[0]);
 }
 
-/* One secret could otherwise be tried with any number of names. */
+/* One secret could otherwise be tried with any number of names. Only connections that change their
+ * name share this allowance, so that a neighbour's old secret delays nobody else. */
 static struct slice origin_of(const struct conn *conn)
 {
     return slice_of(&conn->origin, sizeof conn->origin);
@@ -85,10 +86,15 @@ static struct slice origin_of(const struct conn *conn)
 void conn_note_failed_login(struct conn *conn, const struct command *request)
 {
     if (conn->share != NULL) {
+        uint64_t key[2];
+        uint64_t now = uv_now(conn->tcp.loop);
+        login_throttle_fail(&conn->share->logins, login_of(conn, request, key), now);
+        conn->changes_names |= conn->failed_login && key[1] != conn->failed_user;
         conn->failed_login = true;
-        login_throttle_fail(&conn->share->logins, origin_of(conn), uv_now(conn->tcp.loop));
-        login_throttle_fail(&conn->share->logins, login_of(conn, request, (uint64_t[2]){0}),
-                            uv_now(conn->tcp.loop));
+        conn->failed_user = key[1];
+        if (conn->changes_names) {
+            login_throttle_fail(&conn->share->logins, origin_of(conn), now);
+        }
     }
 }
 
@@ -103,7 +109,7 @@ bool conn_login_allowed(struct conn *conn, const struct command *request)
     uint64_t now = uv_now(conn->tcp.loop);
     uint64_t delay_ms = login_throttle_delay_ms(&conn->share->logins,
                                                 login_of(conn, request, (uint64_t[2]){0}), now);
-    if (conn->failed_login) {
+    if (conn->changes_names) {
         delay_ms =
             u64_max(delay_ms, login_throttle_delay_ms(&conn->share->logins, origin_of(conn), now));
     }
