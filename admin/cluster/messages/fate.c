@@ -431,8 +431,8 @@ struct verdict fate_judge(const struct fate_facts *facts)
                                                              : of_nothing(facts);
     if ((verdict.fate == FATE_ROLLED_BACK || verdict.remedy == REMEDY_TXN_COMMIT) &&
         may_lack_an_attempt(facts)) {
-        verdict =
-            say(FATE_UNKNOWN, "one attempt was not committed, but another may have been deleted");
+        verdict = say(FATE_UNKNOWN, "one attempt was not committed, but another may have been "
+                                    "deleted; --since can rule that out");
     }
     // What is under way needs nobody, whatever else there may be.
     return facts->trouble == NULL || verdict_is_under_way(&verdict)

@@ -524,6 +524,21 @@ static bool has_twins(const json_t *rows)
     return found;
 }
 
+/* Whether the group would get this half or delayed message, and its sender wants that. An older
+ * broker lists no tag of a half message. */
+static bool is_expected(struct fate_book *book, const json_t *row, const struct verdict *verdict)
+{
+    const struct page *page = page_of(book, row);
+    const json_t *filter = json_array_get(
+        json_object_get(page == NULL ? NULL : page->trails[ORIGINALS], "filters"), 0);
+    const char *expression = json_member_word(filter, "expression");
+    bool sql = json_is_true(json_object_get(filter, "sql"));
+    bool excluded = expression[0] != '\0' && (!sql || json_object_get(row, "properties") != NULL) &&
+                    filter_excludes(sql, expression, row);
+    return !excluded && json_object_get(row, "tag") != NULL &&
+           (verdict->remedy != REMEDY_NONE || strstr(verdict->detail, "sender") == NULL);
+}
+
 /* Messages with one key and different tags may be attempts, or different events. So a finished one
  * speaks only for its tag. `by_tag` has the fate that speaks for each. */
 static void doubt_other_tags(const json_t *by_tag, struct verdict *verdict)
@@ -570,10 +585,7 @@ struct verdict fate_of_name(struct fate_book *book, const char *name, size_t *vi
             best = verdict;
         }
         const json_t *known = json_object_get(by_tag, json_member_word(row, "tag"));
-        // A sender that rolls back does not expect a delivery. An older broker lists no tag.
-        bool counts =
-            !is_half || (json_object_get(row, "tag") != NULL &&
-                         (verdict.fate != FATE_ROLLED_BACK || verdict.remedy != REMEDY_NONE));
+        bool counts = i < *visible || is_expected(book, row, &verdict);
         if (counts && (known == NULL || verdict.fate < json_integer_value(known))) {
             json_object_set_new_nocheck(by_tag, json_member_word(row, "tag"),
                                         json_integer(verdict.fate));

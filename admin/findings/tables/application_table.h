@@ -164,12 +164,11 @@
     X(TRACE_DENIED, "trace-denied", WARNING, "application",                                        \
       "message traces[ of {users}] are lost, for lack of {rights} on topic {topic}[; clients: "    \
       "{clients}]",                                                                                \
-      "Run `raftmq acl grant --add {grantee} {actions} Topic:{topic}`, or turn tracing off in "    \
-      "the application.")                                                                          \
+      "Run" GRANT_OF_TOPIC ", or turn tracing off in the application.")                            \
     X(REPLY_DENIED, "reply-denied", WARNING, "application",                                        \
       "replies[ of {users}] are denied for lack of {rights} on topic {topic}, so their requests"   \
       " time out[; clients: {clients}]",                                                           \
-      "Run `raftmq acl grant --add {grantee} {actions} Topic:{topic}`.")                           \
+      "Run" GRANT_OF_TOPIC ".")                                                                    \
     X(REQUESTS_REJECTED, "requests-rejected", WARNING, "application",                              \
       "the {port} port of {servers} keeps rejecting {request}[ of user {user}][ for topic "        \
       "{topic}][ in group {group}] with {reason}[: {error}]; rejected: {count} since "             \

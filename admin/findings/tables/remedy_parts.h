@@ -35,4 +35,8 @@
     " `raftmq topic usage` shows the large topics; one with its own retention needs "              \
     "`raftmq topic create TOPIC --retention TIME`."
 
+#define GRANT_OF_TOPIC                                                                             \
+    "[ `raftmq acl grant --add {grantee} {actions} Topic:{topic}`][ `raftmq acl grant --add "      \
+    "{limitedUser} {actions} Topic:{topic} --source {source}`]"
+
 #endif

@@ -176,10 +176,13 @@ void serving_note_pull(struct broker *broker, const struct pull *pull, int64_t o
     const struct queue *queue = machine_queue_find(broker->machine, topic, pull->queue_id);
     const struct subscription_row *row = note(broker, group, topic);
     struct queue_progress *seen = traffic_progress(&broker->traffic, group, queue);
-    if (!seen->unbroken || pull->offset != seen->pulled) {
+    bool has_place =
+        offset >= 0 || trail_reached(trail_row_find(broker->machine, group, topic), queue->id) >= 0;
+    if (!seen->unbroken || pull->offset != seen->pulled || (seen->had_place && !has_place)) {
         seen->began = seen->unmatched_from = pull->offset;
         seen->unbroken = true;
     }
+    seen->had_place = has_place;
     serving_note_fetch(broker, group, queue, pull->filter, offset < 0 ? seen->began : -1);
     if (row == NULL || pull->offset < offset || pull->offset > queue->offset_next) {
         return;

@@ -65,7 +65,9 @@ void survey_mishaps(struct survey *survey)
                 json_member_int(&survey->report.json, "limit", broker->settings->message_body_max);
             } else if (kind == OBSERVED_CONSUMERS_CRASH) {
                 json_member_int(&survey->report.json, "crashes", (int64_t)mishap->peak);
-            } else if (kind == OBSERVED_ACCESS_DENIED && mishap->peak > 0) {
+            } else if ((kind == OBSERVED_ACCESS_DENIED || kind == OBSERVED_TRACE_DENIED ||
+                        kind == OBSERVED_REPLY_DENIED) &&
+                       mishap->peak > 0) {
                 json_member_text(&survey->report.json, "limited", slice_text(""));
             }
             observation_end(&survey->report);

@@ -48,6 +48,7 @@ struct queue_progress {
     /* If `unbroken`, each pull has begun where the one before ended, from `began` on, and none has
      * got a message from `unmatched_from` on. serving.c reads these. */
     bool unbroken;
+    bool had_place; /* The last pull found an offset or a trail. Their deletion breaks the run. */
     int64_t began;
     int64_t unmatched_from;
     uint64_t start_proposed_ms;

@@ -103,10 +103,10 @@ export const APPLICATION_FINDINGS = {
     "更正名称，或运行[ `raftmq acl grant --add {grantee} {actions} Topic:{topic}`][ `raftmq acl grant --add {grantee} {actions} Group:{group}`][ `raftmq acl grant --add {limitedUser} {actions} Topic:{topic} --source {source}`][ `raftmq acl grant --add {limitedUser} {actions} Group:{group} --source {source}`]。"],
   "trace-denied": [
     "因缺少对主题 {topic} 的 {rights} 权限，[{users} 的]消息轨迹丢失[；客户端：{clients}]",
-    "运行 `raftmq acl grant --add {grantee} {actions} Topic:{topic}`，或在应用中关闭消息轨迹。"],
+    "运行[ `raftmq acl grant --add {grantee} {actions} Topic:{topic}`][ `raftmq acl grant --add {limitedUser} {actions} Topic:{topic} --source {source}`]，或在应用中关闭消息轨迹。"],
   "reply-denied": [
     "因缺少对主题 {topic} 的 {rights} 权限，[{users} 的]应答被拒绝，对应的请求会超时[；客户端：{clients}]",
-    "运行 `raftmq acl grant --add {grantee} {actions} Topic:{topic}`。"],
+    "运行[ `raftmq acl grant --add {grantee} {actions} Topic:{topic}`][ `raftmq acl grant --add {limitedUser} {actions} Topic:{topic} --source {source}`]。"],
   "requests-rejected": [
     "{servers} 的 {port} 端口持续拒绝[用户 {user} 的][主题 {topic} ][消费者组 {group} ] {request}，原因为 {reason}[：{error}]；自 {firstTime} 起已拒绝 {count} 次[；客户端：{clients}]",
     "[消费者的处理时间超过了不可见时间，消息因此被再次投递。请调大该时间、在处理期间延长它，或每次少接收一些消息。{overrun}][请将 SDK 的 endpoint 设为某个节点的 grpcServerPort，默认为 8081。{grpcClient}][请为客户端配置 NameServer 的地址，默认端口为 9876。{remotingClient}][请将负载均衡器的地址加入 trustedProxies 并依次重启各服务器，或关闭其 PROXY 协议。{proxied}][alert 表示客户端不接受服务器的证书：请检查证书文件是否包含中间证书，以及客户端信任的 CA。{handshake}][客户端的日志中有同样的错误。{other}]`raftmq rejection list` 列出所有拒绝记录。"],

@@ -961,6 +961,7 @@ export const CLAUSES = {
   "when and by whom is not known": "时间和操作者未知",
   "its dead letter was left to the handler {}": "其死信已交给处理组 {0}",
   "it had failed, and then the group may have read it anew": "它曾消费失败，之后该组可能已重新读取",
+  "--since can rule that out": "可用 --since 排除这种可能",
   "a running listener may still have finished it": "当时正在运行的监听器仍可能已处理完它",
   "the group has no retry queues, so a failure leaves no record": "该组没有重试队列，消费失败不会留下记录",
   "one message with this key is finished, but that with the tag {} is: {}": "此 Key 的一条消息已完成，但 Tag 为 {0} 的消息是：{1}",

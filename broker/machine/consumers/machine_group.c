@@ -35,7 +35,7 @@ static void group_put(struct machine *machine, struct group *group,
         }
         group = group_new(machine, machine->meta.next_id++, &name);
     } else if (group->config.retry_queue_count <= 0) {
-        trails_note_copies_lost(machine, put->config.name);
+        trails_note_copies_lost(machine, put->config.name, false);
     }
     config_set(group, &put->config);
     if (!list_linked(&group->dirty)) {
@@ -87,6 +87,9 @@ void apply_group_delete(struct machine *machine, const struct operation *operati
                      (readers_include(machine, del->name) || lite_has_cursors(machine)));
         result->status = read ? STATUS_OK : STATUS_GROUP_UNKNOWN;
         return;
+    }
+    if (group->config.retry_queue_count <= 0) {
+        trails_note_copies_lost(machine, del->name, false);
     }
     struct key key = key_group(group->id);
     kv_batch_delete(machine->deletes, key_slice(&key));

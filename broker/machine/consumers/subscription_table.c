@@ -145,13 +145,15 @@ void subscription_delete(struct machine *machine, struct subscription_row *row)
     }
 }
 
-void trails_note_copies_lost(struct machine *machine, struct slice group)
+void trails_note_copies_lost(struct machine *machine, struct slice group, bool of_pops)
 {
     const struct list *rows = name_lists_find(&machine->subscriptions.by_group, group);
     for (const struct list *at = rows; rows != NULL && (at = at->next) != rows;) {
         struct subscription_row *row = CONTAINER_OF(at, struct subscription_row, same_group);
-        row->trail.copies_deleted_ms = machine->meta.clock_ms;
-        subscription_touch(machine, row);
+        if (of_pops || !row->trail.pops) {
+            row->trail.copies_deleted_ms = machine->meta.clock_ms;
+            subscription_touch(machine, row);
+        }
     }
 }
 
@@ -160,7 +162,7 @@ void subscriptions_delete_topic(struct machine *machine, struct topic *topic)
     struct slice name = topic->node.key;
     const struct list *rows;
     if (topic_is_retry(name) || topic_is_dead_letter(name)) {
-        trails_note_copies_lost(machine, topic_group(name));
+        trails_note_copies_lost(machine, topic_group(name), true);
     }
     while ((rows = name_lists_find(&machine->subscriptions.by_topic, topic->node.key)) != NULL) {
         subscription_delete(machine, CONTAINER_OF(rows->next, struct subscription_row, same_topic));

@@ -40,8 +40,9 @@ bool subscription_grow(struct machine *machine, struct subscription_row *row, ui
 
 /* Records that a group of this name may have read the topic before, and left dead letters. */
 void trail_note_anew(const struct machine *machine, struct subscription_row *row);
-/* Records that the group's failures until now may have left no retry or dead letter. */
-void trails_note_copies_lost(struct machine *machine, struct slice group);
+/* Records that the group's failures until now may have left no retry or dead letter. A failed pop
+ * needs no retry queue, so trails with pops count only with `of_pops`. */
+void trails_note_copies_lost(struct machine *machine, struct slice group, bool of_pops);
 
 void subscriptions_delete_topic(struct machine *machine, struct topic *topic);
 void subscriptions_delete_group(struct machine *machine, struct slice group);

@@ -200,11 +200,36 @@ def test_a_finished_event_does_not_speak_for_one_with_another_tag(shop):
         half = send_half(shop.leader, "Pay", f"TX{key}", KEYS=key, TAGS="paid")
         if key != "open":
             end(shop.leader, half, commit=False, check=key == "denied")
+    shop.send("undone", "created")
+    half = send_half(shop.leader, "Pay", "TXundone", KEYS="undone", TAGS="paid")
+    shop.cluster.cli("txn", "rollback", f"broker-a:{half['commitLogOffset']}")
     shop.send("moving", "created")
-    shop.consume("Pay", 2, 6, "*")
+    shop.consume("Pay", 2, 7, "*")
     shop.send("moving")
-    assert list(shop.fates("denied", "refused", "open", "moving").values()) == [
-        "unknown", "finished", "unknown", "waiting"]
+    assert list(shop.fates("denied", "refused", "open", "undone", "moving").values()) == [
+        "unknown", "finished", "unknown", "unknown", "waiting"]
+
+
+def test_a_hidden_event_counts_only_if_the_group_wants_it(shop):
+    shop.pull("Pay", 0)
+    for key in "timed", "refunded":
+        shop.send(key)
+    shop.send("timed", "timeout", DELAY="18")
+    end(shop.leader, send_half(shop.leader, "Pay", "TX1", KEYS="refunded", TAGS="refund"),
+        commit=False, check=True)
+    shop.consume("Pay", 0, 2)
+    shop.rows("timed", "refunded", status=0)
+
+
+def test_a_payment_that_a_deleted_group_had_only_pulled_is_not_finished(shop):
+    shop.send("done")
+    shop.send("stuck")
+    shop.consume("Pay", 0, 1)
+    shop.pull("Pay", 2)
+    shop.cluster.cli("group", "delete", "ledger", "-y")
+    shop.cluster.cli("group", "create", "ledger")
+    shop.consume("Pay", 2, 2)
+    assert shop.fates("stuck") == {"stuck": "not wanted"}
 
 
 def test_a_group_without_retry_queues_leaves_its_failures_unknown(shop):

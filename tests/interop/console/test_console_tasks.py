@@ -355,6 +355,15 @@ class Tasks(unittest.TestCase):
         self.see(MARKUP, "tr:has-text('tills')")
         self.assertFalse(self.page.get_by_text("broker-x").is_visible())
 
+    def test_a_pasted_list_is_reconciled(self):
+        self.visit("messages/reconcile?topic=orders")
+        self.type("Consumer group", "mailer")
+        self.page.locator("textarea").fill("order-17\nabsent")
+        self.click("Reconcile")
+        self.see("never stored", "tr:has-text('absent')")
+        self.see("order-17", "table")
+        self.capture("reconcile")
+
     def test_a_mistyped_group_does_not_exist(self):
         self.visit("groups/biling")
         self.see("Consumer group biling does not exist")
@@ -393,6 +402,7 @@ class Tasks(unittest.TestCase):
                 ("topic-queues", "topics/orders?tab=queues", "broker-b:1"),
                 ("dead-letters", "dead-letters/mailer", "order-17"), ("nodes", "nodes", "free of"),
                 ("rights", "users", "Topic:payments"), ("users", "users?tab=users", "Super"),
+                ("rejections", "rejections", "UTC"),
                 ("quotas", "quotas", "bytesIn"), ("settings", "settings", "Default"),
                 ("migration", "migration", "No mirrors"), ("archive", "archive", "broker-a")):
             with self.subTest(title):
