@@ -323,8 +323,10 @@ static void reject(struct broker *broker, const struct request *request, enum st
     if (request->channel != NULL) {
         client_mishap_rejected(broker, request, status);
     }
-    struct rejected_request about = {
-        .user = &user, .has_finding = request->is_explained || broker->counters.mishaps != mishaps};
+    struct rejected_request about = {.user = &user,
+                                     .counted = request->is_result,
+                                     .has_finding = request->is_explained ||
+                                                    broker->counters.mishaps != mishaps};
     bool sends = request_has_trait(command->code, REQ_SENDS);
     // "b" is the topic in the compact header of a send.
     (void)((sends && command_find(command, "b", &about.topic)) ||
@@ -349,7 +351,7 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
     request.body = (struct buf){0};
     request.scratch_size = 0;
     request.remark[0] = '\0';
-    request.is_explained = false;
+    request.is_explained = request.is_result = false;
     request.to = (struct reply_to){
         .channel_id = request.channel == NULL ? channel->id : request.channel->id,
         .code = command->code,

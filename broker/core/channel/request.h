@@ -35,7 +35,8 @@ struct request {
     char scratch[2048];
     size_t scratch_size;
     char remark[256];
-    bool is_explained; /* Its failure is an ordinary result, or has a finding of its own. */
+    bool is_explained; /* Its failure has a finding of its own, */
+    bool is_result;    /* or is the ordinary result of a lookup or a probe. */
 };
 
 /* Add response fields. Numbers are written into scratch. */

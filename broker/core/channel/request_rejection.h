@@ -10,7 +10,7 @@ struct rejected_request {
     struct slice group;
     const struct slice *user; /* NULL: the channel's user. */
     bool has_finding;         /* The diagnosis needs no row of the account for it. */
-    bool counted;             /* The response is the leader's, which has counted it. */
+    bool counted;             /* The leader has counted its response, or it is no error. */
 };
 
 /* Returns a return address for one immediate reply. It borrows `about`. */

@@ -81,7 +81,7 @@ enum status process_producer_connections(struct broker *broker, struct request *
     }
     const struct client_group *group = channels_group(&broker->channels, MEMBER_PRODUCER, name);
     if (group == NULL) {
-        request->is_explained = true;
+        request->is_result = true;
         return request_fail(request, STATUS_INTERNAL, "no producer of group %.*s is connected",
                             SLICE_ARGS(name));
     }

@@ -179,7 +179,7 @@ enum status process_message_state(struct broker *broker, struct request *request
         command_i64(command, "position", true, &inquiry.position) != STATUS_OK ||
         inquiry.offset < 0 || inquiry.position < 0) {
         // The CLI sends only a topic to see whether a leader responds.
-        request->is_explained = !command_find(command, "queueId", &(struct slice){0});
+        request->is_result = !command_find(command, "queueId", &(struct slice){0});
         return request_fail(request, STATUS_FIELD_MISSING,
                             "topic, queueId, offset and position are required");
     }

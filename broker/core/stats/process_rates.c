@@ -52,7 +52,7 @@ enum status process_view_rates(struct broker *broker, struct request *request)
             return STATUS_OK;
         }
     }
-    request->is_explained = true;
+    request->is_result = true;
     return request_fail(request, STATUS_INTERNAL, "nothing was counted as %.*s of %.*s",
                         SLICE_ARGS(name), SLICE_ARGS(key));
 }

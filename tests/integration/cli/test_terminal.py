@@ -40,7 +40,8 @@ def test_help_fits_and_keeps_its_words():
 
 @pytest.mark.parametrize("line", [
     "doctor", "doctor --all", "doctor --list", "txn list", "cluster status", "group list",
-    "topic describe Orders", "message trace Orders order-1", "config list", "topic describe Odrers"])
+    "topic describe Orders", "message trace Orders order-1", "config list",
+    "topic describe Odrers"])
 def test_a_command_fits(cluster, line):
     assert too_long(on_terminal(*line.split(), "-n", cluster.namesrv, NO_COLOR="1")) == []
 
@@ -78,7 +79,8 @@ COMPLETIONS = {
     "topic describe Or": "Orders",
     "message pop Orders sh": "shipping", "offset reset -g shipping -T Or": "Orders",
     "offset reset --group sh": "shipping", "message reconcile -g shipping Or": "Orders",
-    "config set autoCreateT": "autoCreateTopicEnable", "txn list --sta": "--state", "txn list -o j": "json",
+    "config set autoCreateT": "autoCreateTopicEnable", "txn list --sta": "--state",
+    "txn list -o j": "json",
     "txn list -b broker-c": "broker-c", "txn resolve rol": "rollback", "user list --x": ""}
 SHELLS = {
     "bash": """. {share}/bash-completion/completions/raftmq; COMP_LINE=$1 COMP_POINT=${{#1}}

@@ -69,14 +69,15 @@ class Deletions(TwoSites):
         first.cli(*reset, "--earliest")
         self.manual.run("start")
         with self.second.connect(A) as connection:
-            wait_for("the offset", lambda: call(connection, Request.QUERY_CONSUMER_OFFSET, expect=None,
-                     consumerGroup="G", topic="Pay", queueId=0).code == 0)
+            wait_for("the offset", lambda: call(
+                connection, Request.QUERY_CONSUMER_OFFSET, expect=None, consumerGroup="G",
+                topic="Pay", queueId=0).code == 0)
         with first.connect(A) as connection:
             connection.send(send_fields("Pay", 0, {"KEYS": "skipped", "UNIQ_KEY": "ID"}), b"x")
         first.cli(*reset, "--latest")
         self.manual.run(f"cutover --yes -b {A}")
-        self.assertIn("unknown; the group is past it", wait_for("the trace", lambda: self.second.cli(
-            "message", "trace", "Pay", "skipped", expect=None)))
+        self.assertIn("unknown; the group is past it", self.second.cli(
+            "message", "trace", "Pay", "skipped"))
 
     def test_lite_topics_and_lmqs(self):
         self.open_sites(site(level=5, nodes=1, groups=1), site(level=5, nodes=1, groups=1))
