@@ -15,6 +15,7 @@
 #include "broker/core/metadata/setting_changes.h"
 #include "broker/core/positions/positions.h"
 #include "broker/core/positions/reverts.h"
+#include "broker/core/produce/produce_service.h"
 #include "broker/core/quota/accounts.h"
 #include "broker/core/quota/quotas.h"
 #include "broker/core/read/read_service.h"
@@ -29,6 +30,8 @@
 #include "broker/features/lite/lite.h"
 #include "broker/features/record/record.h"
 #include "broker/features/tiering/tiering.h"
+#include "broker/machine/delays/delays.h"
+#include "common/base/min_max.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 
@@ -374,6 +377,22 @@ static void count_day(struct broker *broker)
     machine_counters(broker->machine, &counters);
     day_totals_tick(&broker->day_totals, clock_wall_ms(broker->ports->clock),
                     counters_visible(&counters), broker->counters.messages_out);
+}
+
+void broker_serve_due(struct broker *broker)
+{
+    pops_wake_due(&broker->consume->pops);
+    if (!catch_up_is_behind(broker)) { // As in a tick.
+        scheduler_tick(&broker->produce->scheduler);
+    }
+}
+
+uint64_t broker_next_due_ms(const struct broker *broker)
+{
+    uint64_t due_ms = broker_leads(broker) ? machine_delayed_next_ms(broker->machine) : UINT64_MAX;
+    due_ms = u64_min(due_ms, pops_next_due_ms(&broker->consume->pops));
+    uint64_t now_ms = due_ms == UINT64_MAX ? due_ms : broker_now_ms(broker);
+    return due_ms > now_ms ? due_ms - now_ms : 0;
 }
 
 void broker_tick(struct broker *broker)

@@ -397,6 +397,7 @@ static void on_checkpointed(void *context)
     struct group_host *host = context;
     stopping_move(&host->stopping, STOPPED);
     uv_close((uv_handle_t *)&host->ticks.timer, NULL);
+    uv_close((uv_handle_t *)&host->ticks.due, NULL);
     turns_close(&host->turns);
 }
 

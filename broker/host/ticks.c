@@ -56,7 +56,9 @@ void ticks_start(struct group_host *host, uv_timer_cb on_tick)
     host->ticks = (struct ticks){.on_tick = on_tick};
     int failed = uv_timer_init(&host->loop, &host->ticks.timer);
     ASSERT(failed == 0);
-    host->ticks.timer.data = host;
+    failed = uv_timer_init(&host->loop, &host->ticks.due);
+    ASSERT(failed == 0);
+    host->ticks.timer.data = host->ticks.due.data = host;
     arm(host, false);
 }
 
@@ -83,8 +85,26 @@ void ticks_pace_heartbeats(struct group_host *host)
     replica_host_set_heartbeats(host->replica, interval_ms, mode);
 }
 
+static void on_due(uv_timer_t *timer)
+{
+    struct group_host *host = timer->data;
+    host->ticks.due_ms = 0;
+    if (host->stopping == RUNNING) {
+        broker_serve_due(&host->broker);
+        turns_again(&host->turns);
+    }
+}
+
 void ticks_turn_end(struct group_host *host)
 {
+    // A delayed message or a retry would otherwise be half a tick late.
+    uint64_t wait_ms = host->stopping == RUNNING ? broker_next_due_ms(&host->broker) : 0;
+    uint64_t due_ms = uv_now(&host->loop) + wait_ms;
+    if (wait_ms > 0 && wait_ms <= BROKER_TICK_MS &&
+        (host->ticks.due_ms == 0 || due_ms < host->ticks.due_ms)) {
+        host->ticks.due_ms = due_ms;
+        uv_timer_start(&host->ticks.due, on_due, wait_ms, 0);
+    }
     if (host->ticks.dozes && (host->ticks.activity != activity(host) || host->broker.tick_stepped ||
                               host->stopping != RUNNING)) {
         arm(host, false);

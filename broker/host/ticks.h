@@ -11,12 +11,14 @@ struct group_host;
 struct ticks {
     uv_timer_t timer;
     uv_timer_cb on_tick;
+    uv_timer_t due;  /* For a delivery that is due before the next tick, */
+    uint64_t due_ms; /* at this loop time; 0 if it is not running. */
     bool dozes;
     uint64_t activity;  /* A value that changes with each request, applied entry and new leader. */
     uint64_t active_ms; /* Loop time of the last tick at which `activity` had changed. */
 };
 
-/* Starts the tick timer, whose `data` is the host. The caller closes the timer. */
+/* Starts the tick timer, whose `data` is the host. The caller closes both timers. */
 void ticks_start(struct group_host *host, uv_timer_cb on_tick);
 
 /* Schedules the next tick, later if the group is idle. Call in each tick. */

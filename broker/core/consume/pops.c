@@ -30,6 +30,7 @@ struct parked_topic {
     uint64_t look;     /* How often those parked here were looked at. */
     bool again;        /* At the next tick: too much is not acknowledged, or more are to be told. */
     bool ordered;      /* An ordered pop has waited here, so acknowledgements matter. */
+    struct heap_node soon;
 };
 
 /* A group with pops that are parked at a topic, and the last look that found this out for all of
@@ -78,6 +79,7 @@ void pops_close(struct pops *pops)
     }
     ASSERT(pops->lanes.count == 0);
     map_close(&pops->lanes);
+    heap_close(&pops->soon);
 }
 
 /* --- Which queue -------------------------------------------------------------------------- */
@@ -354,7 +356,7 @@ static struct parked_group *group_enter(struct parked_topic *topic, const struct
     return group;
 }
 
-static void group_leave(struct parked_topic *topic, struct parked_group *group)
+static void group_leave(struct pops *pops, struct parked_topic *topic, struct parked_group *group)
 {
     if (--group->count == 0) {
         map_remove(&topic->groups, &group->node);
@@ -362,7 +364,24 @@ static void group_leave(struct parked_topic *topic, struct parked_group *group)
     }
     if (topic->groups.count == 0) {
         map_close(&topic->groups); // The topic is freed with its last pop.
+        heap_remove(&pops->soon, &topic->soon);
     }
+}
+
+/* Returns whether one of the group's deliveries is due again. If one will be before the next tick,
+ * puts the topic into `soon`. */
+static bool watch_due(struct pops *pops, struct parked_topic *topic,
+                      const struct parked_group *group)
+{
+    uint64_t now_ms = broker_now_ms(pops->broker);
+    uint64_t due_ms = machine_popped_next_ms(pops->broker->machine, name_slice(&group->name),
+                                             topic->place.node.key);
+    if (due_ms > now_ms && due_ms - now_ms <= BROKER_TICK_MS &&
+        (!heap_linked(&topic->soon) || due_ms < topic->soon.due)) {
+        heap_remove(&pops->soon, &topic->soon);
+        heap_put(&pops->soon, &topic->soon, due_ms, 0);
+    }
+    return due_ms <= now_ms;
 }
 
 /* Takes the pop. */
@@ -378,6 +397,7 @@ static void park(struct pops *pops, struct pop *pop, bool again)
     topic->again |= again;
     topic->ordered |= pop->attempt != POP_UNORDERED;
     parked->group = group_enter(topic, &pop->group);
+    watch_due(pops, topic, parked->group);
 }
 
 static struct wait_entry *entry_of(struct list *at_place)
@@ -400,9 +420,10 @@ static void scan_pass(struct pops *pops, const struct wait_entry *entry)
 /* Unlink and free. Gives the pop back. */
 static struct pop unpark(struct parked_pop *parked)
 {
-    scan_pass(CONTAINER_OF(parked->entry.list, struct pops, waits), &parked->entry);
+    struct pops *pops = CONTAINER_OF(parked->entry.list, struct pops, waits);
+    scan_pass(pops, &parked->entry);
     struct pop pop = parked->pop;
-    group_leave(topic_of(parked->entry.place), parked->group);
+    group_leave(pops, topic_of(parked->entry.place), parked->group);
     wait_list_remove(&parked->entry);
     free(parked);
     return pop;
@@ -564,18 +585,32 @@ void pops_turn(struct pops *pops)
 }
 
 /* Is anything due for those who wait at a topic? */
-static bool topic_is_due(const struct pops *pops, const struct parked_topic *topic)
+static bool topic_is_due(struct pops *pops, struct parked_topic *topic)
 {
-    const struct broker *broker = pops->broker;
+    bool due = false;
+    heap_remove(&pops->soon, &topic->soon);
     MAP_FOREACH(at, &topic->groups)
     {
-        const struct parked_group *group = CONTAINER_OF(at, struct parked_group, node);
-        if (machine_popped_any_due(broker->machine, name_slice(&group->name), topic->place.node.key,
-                                   broker_now_ms(broker))) {
-            return true;
+        due |= watch_due(pops, topic, CONTAINER_OF(at, struct parked_group, node));
+    }
+    return due;
+}
+
+uint64_t pops_next_due_ms(const struct pops *pops)
+{
+    const struct heap_node *first = heap_first(&pops->soon);
+    return first == NULL ? UINT64_MAX : first->due;
+}
+
+void pops_wake_due(struct pops *pops)
+{
+    for (uint64_t now_ms = broker_now_ms(pops->broker); pops_next_due_ms(pops) <= now_ms;) {
+        struct parked_topic *topic =
+            CONTAINER_OF(heap_first(&pops->soon), struct parked_topic, soon);
+        if (topic_is_due(pops, topic)) {
+            wait_list_wake(&pops->waits, &topic->place);
         }
     }
-    return false;
 }
 
 void pops_tick(struct pops *pops, uint64_t now_ms)
@@ -584,7 +619,7 @@ void pops_tick(struct pops *pops, uint64_t now_ms)
     MAP_FOREACH(at, &pops->waits.places)
     {
         struct parked_topic *topic = CONTAINER_OF(at, struct parked_topic, place.node);
-        if (topic->again || topic_is_due(pops, topic)) {
+        if (topic_is_due(pops, topic) || topic->again) {
             wait_list_wake(&pops->waits, &topic->place);
         }
     }

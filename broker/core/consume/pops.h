@@ -27,6 +27,8 @@ struct pops {
     struct map lanes;       /* Of pop_take.h */
     struct list again;      /* struct repeating */
     uint32_t turn;          /* Which queue is looked at first. */
+    /* The topics at which a delivery is due again before the next tick, by broker_now_ms(). */
+    struct heap soon;
     /* The scan of woken topics, which may take several loop iterations. */
     struct list unscanned;        /* wait_place.woken */
     struct wait_entry *scan_next; /* In the topic that is being scanned; NULL between topics. */
@@ -59,5 +61,8 @@ void pops_on_deposed(struct pops *pops);
 void pops_turn(struct pops *pops);
 /* Answer those whose time is over; wake where something is due. */
 void pops_tick(struct pops *pops, uint64_t now_ms);
+/* Between two ticks: the broker_now_ms() at which to call pops_wake_due(), or UINT64_MAX. */
+uint64_t pops_next_due_ms(const struct pops *pops);
+void pops_wake_due(struct pops *pops);
 
 #endif

@@ -2,6 +2,7 @@
 #include "broker/machine/consumers/machine_popped.h"
 
 #include "broker/machine/consumers/pop_spill.h"
+#include "common/base/min_max.h"
 
 #include <stdlib.h>
 
@@ -427,19 +428,18 @@ uint64_t machine_popped_total(const struct machine *machine)
     return machine->popped_count + machine->popped_paged_count;
 }
 
-bool machine_popped_any_due(const struct machine *machine, struct slice group, struct slice topic,
-                            uint64_t now_ms)
+uint64_t machine_popped_next_ms(const struct machine *machine, struct slice group,
+                                struct slice topic)
 {
     const struct pop_place *place = pop_place_find(machine, group, topic);
+    uint64_t due_ms = UINT64_MAX;
     for (uint32_t i = 0; place != NULL && i < place->queue_count; i++) {
         const struct heap_node *first = heap_first(&place->queues[i].due);
         const struct pop_spill *spill = place->queues[i].spill;
-        if ((first != NULL && first->due <= now_ms) ||
-            (spill != NULL && spill->earliest_ms <= now_ms)) {
-            return true;
-        }
+        due_ms = first == NULL ? due_ms : u64_min(due_ms, first->due);
+        due_ms = spill == NULL ? due_ms : u64_min(due_ms, spill->earliest_ms);
     }
-    return false;
+    return due_ms;
 }
 
 uint32_t machine_popped_count(const struct machine *machine, struct slice group, struct slice topic,

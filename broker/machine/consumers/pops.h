@@ -88,9 +88,10 @@ static inline bool pop_is_retry(uint64_t attempt, const struct machine_popped *p
     return popped->pop_ms != POP_RELEASED && !pop_same_attempt(attempt, popped->attempt);
 }
 
-/* True if any of the consumer group's deliveries in the topic may be due. Reads no paged rows. */
-bool machine_popped_any_due(const struct machine *machine, struct slice group, struct slice topic,
-                            uint64_t now_ms);
+/* None of the consumer group's deliveries in the topic is due before this time; UINT64_MAX if it
+ * has none. Reads no paged rows. */
+uint64_t machine_popped_next_ms(const struct machine *machine, struct slice group,
+                                struct slice topic);
 /* Returns the number of the consumer group's unacknowledged messages in a queue. */
 uint32_t machine_popped_count(const struct machine *machine, struct slice group, struct slice topic,
                               int32_t queue_id);

@@ -159,6 +159,12 @@ static void look_at(const struct machine *machine, struct delay_topic *counts, s
     }
 }
 
+uint64_t machine_delayed_next_ms(const struct machine *machine)
+{
+    const struct heap_node *first = heap_first(&machine->delay_topics->looks);
+    return first == NULL ? UINT64_MAX : first->due;
+}
+
 uint32_t machine_delayed_fires(const struct machine *machine, uint64_t now_ms, uint32_t max,
                                size_t size_max, struct operation_fire_due *out)
 {

@@ -63,6 +63,8 @@ uint64_t machine_delayed_resident(const struct machine *machine);
  * first. Returns the count. */
 uint32_t machine_delayed_due(const struct machine *machine, uint64_t now_ms, uint32_t max,
                              uint64_t *positions);
+/* No paged message is due before this time; UINT64_MAX if none waits. */
+uint64_t machine_delayed_next_ms(const struct machine *machine);
 /* Builds the FIRE_DUE operations for paged messages that are due at `now_ms` or whose topic is
  * deleted, and returns the count: at most `max`, with about `size_max` bytes of parked bodies.
  * Within a topic, the soonest come first. After a cache miss the result is incomplete but valid.

@@ -74,6 +74,7 @@ static int tear_down(void **state)
 {
     (void)state;
     uv_close((uv_handle_t *)&host->ticks.timer, NULL);
+    uv_close((uv_handle_t *)&host->ticks.due, NULL);
     uv_run(&host->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&host->loop), 0);
     broker_close(&host->broker);

@@ -139,8 +139,7 @@ static void what_is_not_acknowledged_comes_again_when_it_is_due(void **state)
     uint64_t until_ms = first.pop_ms + INVISIBLE_MS;
     struct slice group = slice_text("g");
     struct slice topic = slice_text("orders");
-    assert_false(machine_popped_any_due(driver.machine, group, topic, until_ms - 1));
-    assert_true(machine_popped_any_due(driver.machine, group, topic, until_ms));
+    assert_int_equal(machine_popped_next_ms(driver.machine, group, topic), until_ms);
     assert_int_equal(machine_popped_due(driver.machine, group, topic, 0, until_ms, 2, due), 2);
     assert_int_equal(due[0].offset, 0);
     assert_int_equal(machine_popped_due(driver.machine, group, topic, 1, until_ms, 2, due), 0);

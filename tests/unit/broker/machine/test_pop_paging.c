@@ -117,8 +117,7 @@ static void a_paged_delivery_comes_again_when_it_is_due(void **state)
     entry_put_pop(&driver.entry, &again);
     assert_int_equal(driver_apply(&driver).status, STATUS_STALE);
     assert_int_equal(due(found), 0);
-    assert_false(machine_popped_any_due(driver.machine, GROUP, ORDERS, pop_ms + SHORT_MS - 1));
-    assert_true(machine_popped_any_due(driver.machine, GROUP, ORDERS, pop_ms + SHORT_MS));
+    assert_int_equal(machine_popped_next_ms(driver.machine, GROUP, ORDERS), pop_ms + SHORT_MS);
 
     driver.time_ms += 2 * SHORT_MS;
     assert_int_equal(due(found), 3);

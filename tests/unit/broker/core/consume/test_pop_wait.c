@@ -29,6 +29,26 @@ static void a_pop_waits_for_one_that_is_due(void **state)
     expect_offsets(expect_answer(consumer, 3, 0), "0");
 }
 
+static void one_that_is_due_between_two_ticks_waits_for_neither(void **state)
+{
+    (void)state;
+    enum { LEFT_MS = 7 };
+    struct broker *broker = &harness_leader(harness)->broker;
+    send_some("", 1);
+    popped(consumer, "32", "0");
+    pop_and_wait(consumer, 3);
+    assert_int_equal(broker_next_due_ms(broker), 0);
+    harness->now_ms += BROKER_TICK_MS - LEFT_MS;
+    harness_advance(harness, INVISIBLE_MS - BROKER_TICK_MS);
+    assert_int_equal(broker_next_due_ms(broker), LEFT_MS);
+    expect_silence(consumer);
+    harness->now_ms += LEFT_MS;
+    broker_serve_due(broker);
+    harness_commit(harness);
+    expect_offsets(expect_answer(consumer, 3, 0), "0");
+    assert_int_equal(broker_next_due_ms(broker), 0);
+}
+
 static void a_pop_that_waited_in_vain_is_told(void **state)
 {
     (void)state;
@@ -215,6 +235,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         POP_TEST(a_pop_waits_for_a_message),
         POP_TEST(a_pop_waits_for_one_that_is_due),
+        POP_TEST(one_that_is_due_between_two_ticks_waits_for_neither),
         POP_TEST(a_pop_that_waited_in_vain_is_told),
         POP_TEST(only_so_many_may_wait),
         POP_TEST(there_is_one_look_for_all_of_a_group_in_vain),
