@@ -24,6 +24,7 @@ ELSEWHERE = {
     "floating-unreachable": "test_floating", "floating-missing": "test_floating",
     "keepalived-unready": "test_floating", "floating-too-few": "test_floating",
     "node-on-probation": "test_probation",
+    "certificate-untrusted": "test_findings_tls", "next-start-fails": "test_rejections",
     **dict.fromkeys(("data-directory-missing", "disk-read-only", "inodes-exhausted"),
                     "test_findings_reach"),
     "bound-near": "test_bounds", "bound-reached": "test_bounds",
@@ -41,7 +42,7 @@ class Findings(unittest.TestCase):
         """This includes the alternatives that no stage takes."""
         nobody = f"127.0.0.1:{port_run(1)}"
         samples = {"HOST": nobody, "TIME": "1h", "ACTIONS": "Pub", "LIMIT": "messagesOut",
-                   "{restorePoint}": "1700000000000"}
+                   "{restorePoint}": "1700000000000", "{source}": "10.0.0.7"}
         for command in {each for row in self.table() for each in commands_in(row["remedy"])}:
             words = re.sub(r"\{\w+\}|\b[A-Z]{2,}\b", lambda it: samples.get(it[0], "3"), command)
             done = subprocess.run([f"{BINARIES}/raftmq", *words.split(), "-n", nobody, "-t100"],

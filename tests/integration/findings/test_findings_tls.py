@@ -4,11 +4,13 @@ import contextlib
 import socket
 import ssl
 import subprocess
+from functools import partial
 
 import pytest
 
 from tests.integration.remoting import Connection
 from tests.testkit.cli.findings import of_doctor, wait_findings
+from tests.testkit.cli.remedies import wait_gone
 from tests.testkit.cluster import Cluster, wait_for
 from tests.testkit.codes import Request
 
@@ -70,6 +72,7 @@ def test_a_server_that_is_not_trusted_is_not_said_to_be_stopped(site):
     found = site.expect("certificate-untrusted", says="give its CA with --tls-trust",
                         trust="other-ca")
     assert "Start" not in found["remedy"]
+    wait_gone(partial(site.cli, f"--tls-trust={site.files / 'ca'}"), "certificate-untrusted")
     other.replace(site.files / "node")
     site.expect("route-unreachable", says="with --tls-trust")
 

@@ -14,7 +14,7 @@ import pytest
 
 from tests.integration.remoting import encode, send_fields
 from tests.testkit.cli.findings import is_about_this_machine, of_doctor
-from tests.testkit.cli.remedies import type_remedy
+from tests.testkit.cli.remedies import type_remedy, wait_gone
 from tests.testkit.clients.applications import Application, Consumer, Producer, Stage, findings
 from tests.testkit.clients.operations import call, heartbeat, pop
 from tests.testkit.cluster import Cluster, wait_for
@@ -280,7 +280,7 @@ def test_a_file_that_would_stop_the_next_start_is_named(cluster):
     assert "maxMessageSize" in wait_rejected(cluster, code="next-start-fails")[0]["detail"]
     assert cluster.log(1).count("maxMessageSize") == 1
     cluster.conf_file.write_text("")
-    wait_for("its end", lambda: "next-start-fails" not in str(of_doctor(cluster.cli)))
+    wait_gone(cluster.cli, "next-start-fails")
 
 
 def test_on_a_terminal_doctor_begins_with_its_verdict(cluster):

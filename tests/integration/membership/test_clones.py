@@ -159,7 +159,8 @@ class Clones(unittest.TestCase):
         self.send("after")
         self.assertEqual(self.count("after"), 3)
         for node in cluster.founders:
-            self.assertNotIn("another address", cluster.log(node))
+            self.assertEqual([line for line in cluster.log(node).splitlines()
+                              if "another address" in line and "new rejection" not in line], [])
         cluster.stop(3 + CLONE)
         cluster.start(1)
         wait_gone(cluster.cli, "node-id-taken")

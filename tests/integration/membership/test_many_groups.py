@@ -20,11 +20,11 @@ def threads(cluster, node):
 
 
 def connections_to(cluster, group):
-    """Open ones, to the client ports of its replicas."""
-    ports = {int(cluster.address(node, group).split(":")[1]) for node in cluster.nodes}
+    """Open ones, to its leader's client port. Those to a former leader stay for an idle minute."""
+    port = int(cluster.address(cluster.wait_leader(group), group).split(":")[1])
     with open("/proc/net/tcp", encoding="ascii") as table:
         rows = [line.split() for line in table.readlines()[1:]]
-    return sum(int(row[2].split(":")[1], 16) in ports and row[3] == "01" for row in rows)
+    return sum(int(row[2].split(":")[1], 16) == port and row[3] == "01" for row in rows)
 
 
 def talking_links(cluster, groups):

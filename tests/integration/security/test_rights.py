@@ -188,7 +188,9 @@ class Rights(unittest.TestCase):
                     self.check_denial(self.run_as(None, command, arguments))
                 done = self.run_as(users[needs[command]], command, arguments)
                 output = done.stdout + done.stderr
-                self.assertNotRegex(output, "access denied|NO_PERMISSION")
+                # The rows of `rejection list` quote the denials of other commands.
+                self.assertNotRegex(done.stderr if command == "rejection list" else output,
+                                    "access denied|NO_PERMISSION")
                 expected = {0, DEGRADED} if command in REPORTS else {0}
                 if command in AS_FOR_ADMIN:
                     expected = {self.run_as("admin", command, arguments).returncode}
