@@ -39,6 +39,14 @@ target_compile_options(raftmq_memory_counts PRIVATE -fno-builtin)
 add_library(raftmq_turn_times MODULE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/turn_times.c)
 target_compile_definitions(raftmq_turn_times PRIVATE _GNU_SOURCE)
 
+add_library(raftmq_cloud MODULE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/cloud/library.c)
+target_include_directories(raftmq_cloud PRIVATE ${CMAKE_SOURCE_DIR})
+set_target_properties(raftmq_cloud PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_executable(cloud_proxy EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/cloud/proxy.c)
+target_compile_options(cloud_proxy PRIVATE ${RAFTMQ_WARNINGS})
+target_link_libraries(cloud_proxy PRIVATE raftmq_base)
+set_target_properties(cloud_proxy PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+
 # Also run by tests/integration/storage/test_sizing.py.
 file(GLOB FLEET_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/fleet/*.c)
 add_executable(fleet_client ${FLEET_SOURCES} ${CMAKE_SOURCE_DIR}/admin/bench/histogram.c)

@@ -1,7 +1,8 @@
 """The README's plot: the time from a transaction's send to its listener, at fixed offered rates.
 
     python3 -m tests.bench.curve            measures, in about 20 minutes
-    python3 -m tests.bench.curve --docs     writes the plot and the table of the last run
+    python3 -m tests.bench.curve --cloud    with slow disks and distant replicas, in 10 minutes
+    python3 -m tests.bench.curve --docs     publishes the last run; add --cloud for that one
 
 Two of Apache's clusters do not fit into the memory together, so each takes turns with raftmq's.
 It needs root, and what tests.bench.compare needs."""
@@ -19,13 +20,12 @@ import threading
 import time
 from collections.abc import Iterator
 
-from tests.bench import compare, curve_report, drivers, jars, machine, systems
+from tests.bench import cloud, compare, curve_report, drivers, jars, machine, systems
 from tests.bench.apache_system import rocketmq
 from tests.bench.curve_report import DEFAULT, FLAT_OUT, RATES, SYNCED, UNSYNCED, Turn
 from tests.bench.windows import Load
 from tests.bench.workloads import APACHE_REPLICATED, WORKLOADS
 
-RESULTS = jars.PLACE / "curve.json"
 SENDERS = 64
 WINDOW_SECONDS = 2
 POINT_WINDOWS = 3
@@ -37,13 +37,16 @@ class Side:
     """A system and its client. Between its turns it rests, and Apache's brokers get only
     spare CPU time, because they take some even when they are idle."""
 
-    def __init__(self, stack: contextlib.ExitStack, name: str) -> None:
+    def __init__(self, stack: contextlib.ExitStack, name: str, host: cloud.Cloud | None) -> None:
         workload = dataclasses.replace(WORKLOADS["stock"], depth=SENDERS)
         self.name = name
         self.is_apache = name in (UNSYNCED, SYNCED)
-        self.system = stack.enter_context(
-            rocketmq(workload, APACHE_REPLICATED, "SYNC_FLUSH" if name == SYNCED else "ASYNC_FLUSH")
-            if self.is_apache else systems.raftmq(workload, 3, systems.BINARIES))
+        self.host = host
+        flush = "SYNC_FLUSH" if name == SYNCED else "ASYNC_FLUSH"
+        with host.hosting() if host else contextlib.nullcontext():
+            self.system = stack.enter_context(
+                rocketmq(workload, APACHE_REPLICATED, flush) if self.is_apache
+                else systems.raftmq(workload, 3, systems.BINARIES))
         self.driving = stack.enter_context(
             drivers.driving(self.system, workload, WINDOW_SECONDS, java=True))
         self.loads: queue.Queue[Load] = queue.Queue()
@@ -84,30 +87,37 @@ class Side:
         self._schedule(os.SCHED_IDLE)
         os.sync()
 
-    def _cpu_seconds(self) -> list[float]:
-        return [machine.cpu_seconds([node.pid]) for node in self.system.nodes]
+    def _usage(self) -> list[tuple[float, float]]:
+        """Each node's CPU seconds and disk operations so far. Only a cloud counts the latter."""
+        return [(machine.cpu_seconds([node.pid]),
+                 self.host.disk_operations(node.pid) if self.host else 0)
+                for node in self.system.nodes]
 
     def sweep(self) -> Iterator[Turn]:
         self._schedule(os.SCHED_OTHER)
         for offered in *RATES, FLAT_OUT:
             self._windows(offered, SENDERS, 0)
-            began, before = time.monotonic(), self._cpu_seconds()
+            began, before = time.monotonic(), self._usage()
             loads = [self._next() for _ in range(POINT_WINDOWS)]
-            used = max(now - then for now, then in zip(self._cpu_seconds(), before, strict=True))
+            pairs, seconds = list(zip(self._usage(), before, strict=True)), time.monotonic() - began
+            cores, operations = (max(now[at] - then[at] for now, then in pairs) / seconds
+                                 for at in (0, 1))
             yield Turn(self.name, offered, statistics.mean(load.delivered_rate for load in loads),
                        statistics.median(load.delivery_p50_ms for load in loads),
                        statistics.median(load.delivery_p99_ms for load in loads),
-                       sum(load.failed for load in loads), used / (time.monotonic() - began),
-                       max(machine.private_megabytes(node.pid) for node in self.system.nodes))
+                       sum(load.failed for load in loads), cores,
+                       max(machine.private_megabytes(node.pid) for node in self.system.nodes),
+                       operations)
         self._rest()
 
 
-def measure(rounds: int) -> Iterator[Turn]:
+def measure(rounds: int, in_cloud: bool) -> Iterator[Turn]:
     with contextlib.ExitStack() as stack:
-        ours = Side(stack, DEFAULT)
-        for name in UNSYNCED, SYNCED:
+        host = cloud.Cloud(stack) if in_cloud else None
+        ours = Side(stack, DEFAULT, host)
+        for name in (SYNCED,) if in_cloud else (UNSYNCED, SYNCED):
             with contextlib.ExitStack() as own_stack:
-                theirs = Side(own_stack, name)
+                theirs = Side(own_stack, name, host)
                 for _ in range(rounds):
                     for side in ours, theirs:
                         yield from side.sweep()
@@ -118,25 +128,29 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=2, help="turns of each system (2)")
     parser.add_argument("--docs", action="store_true")
+    parser.add_argument("--cloud", action="store_true")
     options = parser.parse_args()
+    results = jars.PLACE / ("curve-cloud.json" if options.cloud else "curve.json")
     if options.docs:
-        run = json.loads(RESULTS.read_text())
+        run = json.loads(results.read_text())
         if not run["commit"]:
             sys.exit("the run was of uncommitted changes, so it cannot be published")
         compare.output("deploy/install-packages", "plot")
-        curve_report.publish(run["commit"], run["machine"], [Turn(*each) for each in run["turns"]])
+        curve_report.publish(run["commit"], run["machine"], [Turn(*each) for each in run["turns"]],
+                             options.cloud)
         return
     if compare.INSIDE not in os.environ:
         compare.prepare([("stock", APACHE_REPLICATED)])
+    compare.output("cmake", "--build", "--preset", "release", "--target", *cloud.TARGETS)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # So that servers and data go.
     turns: list[Turn] = []
     run = {"commit": compare.identify(systems.BINARIES)["commit"], "machine": machine.describe(),
            "turns": turns}
-    for turn in measure(options.rounds):
+    for turn in measure(options.rounds, options.cloud):
         print(turn, flush=True)
         turns.append(turn)
-        RESULTS.write_text(json.dumps(run))
-    print(curve_report.table(turns))
+        results.write_text(json.dumps(run))
+    print(curve_report.table(turns, options.cloud))
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from tests.bench import jars, report
 
 PLOT = "docs/speed.svg"
-RATES = (10, 100, 500, 1000, 1500, 2000)  # Transactions a second.
+RATES = (10, 100, 500, 1000, 2000, 4000)  # Transactions a second.
 FLAT_OUT = 0
 COST_RATE = 1000
 DEFAULT = "raftmq's default cluster"
@@ -25,6 +25,7 @@ class Turn(NamedTuple):
     failed: int
     cores: float  # Of the busiest host,
     megabytes: float  # and the largest.
+    disk_operations: float  # A second, of the busiest host.
 
 
 def figure_of(turns: Sequence[Turn], system: str, offered: int, name: str) -> float:
@@ -36,19 +37,23 @@ def figure_of(turns: Sequence[Turn], system: str, offered: int, name: str) -> fl
     return max(values) if name == "rate" else min(values)
 
 
-def table(turns: Sequence[Turn]) -> str:
+def table(turns: Sequence[Turn], in_cloud: bool) -> str:
+    systems = (DEFAULT, SYNCED) if in_cloud else tuple(STYLES)
+
     def row(title: str, offered: int, *names: str) -> list[str]:
         return [title, *("; ".join(report.number(figure_of(turns, system, offered, name))
-                                   for name in names) for system in STYLES)]
+                                   for name in names) for system in systems)]
 
-    return report.markdown(["", *STYLES], [
+    costs = [row(f"Disk operations of a host at {rate:,} a second" if rate else "The same flat out",
+                 rate, "disk_operations") for rate in (*RATES[1:], FLAT_OUT)] if in_cloud else [
+        row(f"Cores of the busiest host at {COST_RATE:,} a second", COST_RATE, "cores"),
+        row("Memory of a host, MB", COST_RATE, "megabytes")]
+    return report.markdown(["", *systems], [
         *(row(f"Delivery at {rate:,} a second: median; p99, ms", rate, "p50_ms", "p99_ms")
           for rate in RATES),
-        row("Best rate, deliveries a second", FLAT_OUT, "rate"),
-        row(f"Cores of the busiest host at {COST_RATE:,} a second", COST_RATE, "cores"),
-        row("Memory of a host, MB", COST_RATE, "megabytes"),
+        row("Best rate, deliveries a second", FLAT_OUT, "rate"), *costs,
         ["Failed sends", *(f"{sum(turn.failed for turn in turns if turn.system == system):,}"
-                           for system in STYLES)]])
+                           for system in systems)]])
 
 
 def plot(turns: Sequence[Turn], path: Path) -> None:
@@ -73,9 +78,10 @@ def plot(turns: Sequence[Turn], path: Path) -> None:
     figure.savefig(path, metadata={"Date": None, "Creator": None})
 
 
-def publish(commit: str, machine: dict[str, Any], turns: Sequence[Turn]) -> None:
-    plot(turns, report.ROOT / PLOT)
-    report.write({report.PERFORMANCE: {"curve": (
+def publish(commit: str, machine: dict[str, Any], turns: Sequence[Turn], in_cloud: bool) -> None:
+    if not in_cloud:
+        plot(turns, report.ROOT / PLOT)
+    report.write({report.PERFORMANCE: {"cloud" if in_cloud else "curve": (
         f"Measured at commit {commit}, beside RocketMQ {jars.APACHE_VERSION}, on "
         f"{machine['cores']} cores\n({machine['processor']}) with {machine['memoryGiB']} GiB and "
-        f"Linux {machine['kernel']}.\n\n{table(turns)}")}})
+        f"Linux {machine['kernel']}.\n\n{table(turns, in_cloud)}")}})
