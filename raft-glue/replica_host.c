@@ -477,6 +477,13 @@ void replica_host_set_heartbeats(struct replica_host *host, uint32_t timeout_ms,
     replica_host_pump(host);
 }
 
+void replica_host_set_awaited(struct replica_host *host, bool awaited)
+{
+    if (!host->closing) {
+        replica_set_awaited(host->replica, awaited);
+    }
+}
+
 void replica_host_report_space(struct replica_host *host, bool short_of_space)
 {
     if (host->peers != NULL) {

@@ -198,6 +198,8 @@ bool replica_host_id_taken(const struct replica_host *host);
  */
 void replica_host_set_heartbeats(struct replica_host *host, uint32_t timeout_ms,
                                  enum heartbeat_mode mode);
+/* See replica_set_awaited(). Does nothing once it is closing. */
+void replica_host_set_awaited(struct replica_host *host, bool awaited);
 
 /* See replica_machine.ready. Does nothing once it is closing. */
 void replica_host_resume_apply(struct replica_host *host);

@@ -1,8 +1,11 @@
+#include "broker/core/consume/consume_service.h"
 #include "broker/host/group_internal.h"
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/hooks.h"
 
 enum { DOZE_AFTER_MS = LIMITS_PICK(2000, 100), DOZING_TICK_MS = 4 * BROKER_TICK_MS };
+/* A consumer has no pull waiting while it handles a response, but will soon have one again. */
+enum { AWAITED_MS = 1000 };
 
 static uint64_t activity(const struct group_host *host)
 {
@@ -95,8 +98,18 @@ static void on_due(uv_timer_t *timer)
     }
 }
 
+static void tell_of_waiting_pulls(struct group_host *host)
+{
+    uint64_t now_ms = uv_now(&host->loop);
+    if (wait_list_count(&host->broker.consume->pulls.waits) > 0) {
+        host->ticks.awaited_until_ms = now_ms + AWAITED_MS;
+    }
+    replica_host_set_awaited(host->replica, now_ms < host->ticks.awaited_until_ms);
+}
+
 void ticks_turn_end(struct group_host *host)
 {
+    tell_of_waiting_pulls(host);
     // A delayed message or a retry would otherwise be half a tick late.
     uint64_t wait_ms = host->stopping == RUNNING ? broker_next_due_ms(&host->broker) : 0;
     uint64_t due_ms = uv_now(&host->loop) + wait_ms;

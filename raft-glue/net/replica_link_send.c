@@ -125,8 +125,10 @@ static void encode_header(const struct link *link, const struct replica_outbound
                           size_t body_size, uint8_t *to)
 {
     const struct raft_message *message = &outbound->message;
-    struct wire_header header = {
-        .message = *message, .body_size = body_size, .log_end = outbound->log_end};
+    struct wire_header header = {.message = *message,
+                                 .body_size = body_size,
+                                 .log_end = outbound->log_end,
+                                 .awaited = outbound->awaited};
     struct log_entry first;
     if (body_size > 0 && segment_log_entry(link->peers->options.segments,
                                            message->append_entries.prev_log_index + 1, &first)) {

@@ -150,6 +150,9 @@ void replica_load_done(struct replica *replica, struct log_load *load);
 
 /* Change the options heartbeat_timeout_ms and heartbeats_in_step. */
 void replica_set_heartbeats(struct replica *replica, uint32_t timeout_ms, bool in_step);
+/* Says whether clients wait here for what is committed. While they do, the leader sends this
+ * follower each entry and each commit at once. */
+void replica_set_awaited(struct replica *replica, bool awaited);
 
 /* The machine, which was not ready, may be asked again. */
 void replica_resume_apply(struct replica *replica);

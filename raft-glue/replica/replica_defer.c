@@ -3,8 +3,12 @@
  * An append costs a follower a wake-up, a write and a sync, whatever its size. So a follower that
  * was not part of the latest commit gets at most one small append per period, with all entries
  * since the last. To Raft this is a slow link. If the other follower pauses, the deferred one
- * commits the next entry and they swap (decision 0106). */
+ * commits the next entry and they swap (decision 0106).
+ *
+ * A follower at which clients wait is never deferred, and hears of each commit at once. */
 #include "raft-glue/replica/replica_internal.h"
+
+#include "common/base/min_max.h"
 
 enum {
     /* Deferred entries are sent once they have this many bytes, which cost more than another append
@@ -30,7 +34,8 @@ static bool may_wait(const struct replica *replica, const struct deferral *defer
 {
     const struct raft_append_entries *append = &deferral->append;
     struct log_entry first;
-    return is_settled_leader(replica) && deferral->unneeded_in == append->term &&
+    return is_settled_leader(replica) && !deferral->awaited &&
+           deferral->unneeded_in == append->term &&
            append->prev_log_index == deferral->sent_index && // Never defer a probe.
            replica->now_ms < deferral->sent_ms + period_ms(replica) &&
            append->n_entries < DEFERRED_ENTRIES_MAX &&
@@ -86,12 +91,42 @@ void replica_defer_on_commit(struct replica *replica)
     }
 }
 
+void replica_set_awaited(struct replica *replica, bool awaited)
+{
+    replica->awaited = awaited;
+}
+
+/* Sends a heartbeat early, if the follower holds entries that it does not know to be committed. */
+static void tell_commit(struct replica *replica, const struct replica_member_state *member)
+{
+    uint64_t held = replica_match_index(replica, member->voter.id);
+    uint64_t commit = u64_min(held, u64_min(replica->commit, replica->reported));
+    struct replica_outbound outbound = {
+        .to = member->voter.id,
+        .message = {.type = RAFT_APPEND_ENTRIES,
+                    .server_id = member->voter.id,
+                    .append_entries = {.version = member->deferral.append.version,
+                                       .term = raft_current_term(&replica->raft),
+                                       .prev_log_index = held,
+                                       .prev_log_term = segment_log_term(replica->log, held),
+                                       .leader_commit = commit}},
+    };
+    if (commit > member->deferral.told_commit &&
+        outbound.message.append_entries.prev_log_term != 0) {
+        replica_send_append(replica, &outbound);
+    }
+}
+
 void replica_defer_settle(struct replica *replica)
 {
     for (size_t i = 0; i < replica->member_count; i++) {
         struct replica_member_state *member = &replica->members[i];
         if (member->deferral.append.n_entries > 0 && !may_wait(replica, &member->deferral)) {
             replica_send_deferred(replica, member);
+        }
+        if (member->deferral.awaited &&
+            replica_leads_term(replica, raft_current_term(&replica->raft))) {
+            tell_commit(replica, member);
         }
     }
 }

@@ -26,6 +26,8 @@ struct deferral {
     uint64_t sent_ms;                  /* When it was last sent entries, */
     uint64_t sent_index;               /* and the last of them. */
     uint64_t unneeded_in;              /* The term whose latest commit did without it; or 0. */
+    uint64_t told_commit;              /* The highest commit index that it was sent. */
+    bool awaited;                      /* As its last result said. */
 };
 
 struct replica_member_state {
@@ -117,6 +119,7 @@ struct replica {
     bool busy;     /* Inside an event: what the machine calls is queued. */
     bool stepping; /* Inside raft_step(). */
     bool shut;
+    bool awaited;       /* See replica_set_awaited(). */
     bool guard_checked; /* Ownership contract of C-Raft verified. */
     uint64_t now_ms;
     uint64_t leader_term;   /* The last in which a leader was heard. */

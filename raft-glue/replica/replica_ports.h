@@ -13,6 +13,7 @@ struct replica_outbound {
     uint64_t to;
     struct raft_message message; /* server_address is NULL. */
     bool log_end;                /* AppendEntries that reaches the end of the leader's log. */
+    bool awaited;                /* A result whose sender has clients that wait for commits. */
 };
 
 struct replica_ports {

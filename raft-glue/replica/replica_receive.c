@@ -168,7 +168,9 @@ static void receive_append_result(struct replica *replica, const struct replica_
     struct raft_message message = inbound->header.message;
     if (message.append_entries_result.term == raft_current_term(&replica->raft) &&
         replica_raft_state(replica) == RAFT_LEADER) {
-        replica_member(replica, inbound->from)->result_ms = replica->now_ms;
+        struct replica_member_state *member = replica_member(replica, inbound->from);
+        member->result_ms = replica->now_ms;
+        member->deferral.awaited = inbound->header.awaited;
         replica_judge_rejection(replica, inbound->from, &message.append_entries_result);
     }
     step_receive(replica, &message, inbound->from);

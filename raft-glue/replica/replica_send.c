@@ -1,6 +1,8 @@
 /* Messages on their way out: split, held, sent. */
 #include "raft-glue/replica/replica_internal.h"
 
+#include "common/base/min_max.h"
+
 #include <stdlib.h>
 
 /* A disk that hangs must not cost memory without end; losing a message is always allowed. */
@@ -77,6 +79,9 @@ void replica_send_append(struct replica *replica, struct replica_outbound *outbo
     if (append->leader_commit > replica->reported) {
         append->leader_commit = replica->reported;
     }
+    struct deferral *deferral = &replica_member(replica, outbound->to)->deferral;
+    deferral->told_commit = u64_max(deferral->told_commit,
+                                    u64_min(append->leader_commit, append->prev_log_index + rest));
     if (rest == 0) {
         outbound->log_end = append->prev_log_index == last;
         send_or_hold(replica, outbound);
@@ -96,6 +101,7 @@ void replica_queue_message(struct replica *replica, const struct raft_message *m
 {
     struct replica_outbound outbound = {.to = message->server_id, .message = *message};
     outbound.message.server_address = NULL;
+    outbound.awaited = replica->awaited && message->type == RAFT_APPEND_ENTRIES_RESULT;
     struct replica_member_state *member = replica_member(replica, message->server_id);
     if (message->server_id == replica->options.id || member == NULL) {
         return; // A server of the membership that we have no address of.

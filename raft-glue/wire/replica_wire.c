@@ -11,7 +11,8 @@ enum wire_flag {
     FLAG_PRE_VOTE = 1,
     FLAG_DISRUPT_LEADER = 2,
     FLAG_VOTE_GRANTED = 4,
-    FLAG_LOG_END = 8
+    FLAG_LOG_END = 8,
+    FLAG_AWAITED = 16
 };
 enum { FLAG_FROM_LEADER = 1 };
 
@@ -175,6 +176,7 @@ void wire_header_encode(const struct wire_header *header, uint8_t to[WIRE_HEADER
     struct fields fields;
     to[AT_TYPE] = type_and_fields(header, &fields);
     fields.flags |= header->log_end ? FLAG_LOG_END : 0;
+    fields.flags |= header->awaited ? FLAG_AWAITED : 0;
     le32_put(to + AT_MAGIC, WIRE_MAGIC);
     le32_put(to + AT_BODY_SIZE, (uint32_t)header->body_size);
     to[AT_VERSION] = fields.version;
@@ -269,6 +271,7 @@ enum status wire_header_decode(struct slice bytes, struct wire_header *header)
     header->position = le64_get(from + AT_POSITION);
     header->body_size = le32_get(from + AT_BODY_SIZE);
     header->log_end = (fields.flags & FLAG_LOG_END) != 0;
+    header->awaited = (fields.flags & FLAG_AWAITED) != 0;
     header->repair = (struct repair_message){0};
     header->note = (struct wire_note){0};
     header->is_report = from[AT_TYPE] == TYPE_REPORT;

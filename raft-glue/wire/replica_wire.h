@@ -11,7 +11,8 @@
  *                           5 InstallSnapshot: carries none, says that a copy is to be fetched,
  *                           6 TimeoutNow
  *   13     1  version       of the type's fields, as C-Raft counts them
- *   14     2  flags         1 pre-vote, 2 disrupt leader, 4 vote granted, 8 end of the log
+ *   14     2  flags         1 pre-vote, 2 disrupt leader, 4 vote granted, 8 end of the log,
+ *                           16 awaited; a receiver ignores those that it does not know
  *   16     8  term
  *   24     8  index         1: prev_log_index, 2: rejected, 3: last_log_index, 5, 6: last index
  *   32     8  index_term    1: prev_log_term, 3: last_log_term, 5, 6: last term
@@ -82,6 +83,7 @@ struct wire_header {
     uint64_t position;
     size_t body_size;
     bool log_end;                 /* See struct replica_outbound. */
+    bool awaited;                 /* Likewise. */
     struct repair_message repair; /* If it has a type, in place of message. */
     bool is_report;               /* `report` stands in place of both. */
     struct member_report report;

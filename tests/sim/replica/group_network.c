@@ -55,7 +55,8 @@ void network_send(void *context, const struct replica_outbound *outbound)
     struct node *node = context;
     struct sim *sim = node->sim;
     struct node *to = node_of(sim, outbound->to);
-    struct wire_header header = {.message = outbound->message, .log_end = outbound->log_end};
+    struct wire_header header = {
+        .message = outbound->message, .log_end = outbound->log_end, .awaited = outbound->awaited};
     struct block *body = NULL;
     const struct raft_message *message = &outbound->message;
     if (message->type == RAFT_APPEND_ENTRIES && message->append_entries.n_entries > 0) {

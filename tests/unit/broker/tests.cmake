@@ -163,7 +163,8 @@ if(TARGET raftmq_host)
   raftmq_unit_test(broker/host/corrupt_store LINK raftmq_host)
   raftmq_unit_test(broker/host/ticks SOURCES ${HARNESS} LINK raftmq_host)
   target_link_options(test_broker_host_ticks PRIVATE
-      -Wl,--wrap=replica_host_glance,--wrap=replica_host_view,--wrap=replica_host_set_heartbeats)
+      -Wl,--wrap=replica_host_glance,--wrap=replica_host_view,--wrap=replica_host_set_heartbeats
+      -Wl,--wrap=replica_host_set_awaited)
   raftmq_unit_test(broker/host/registrar
                    SOURCES ${HARNESS} ${CMAKE_SOURCE_DIR}/tests/support/loop_peer.c
                    LINK raftmq_host)

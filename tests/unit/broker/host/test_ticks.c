@@ -17,6 +17,7 @@ void __wrap_replica_host_glance(const struct replica_host *of, struct replica_vi
 void __wrap_replica_host_view(const struct replica_host *of, struct replica_view *view);
 void __wrap_replica_host_set_heartbeats(struct replica_host *of, uint32_t timeout_ms,
                                         enum heartbeat_mode mode);
+void __wrap_replica_host_set_awaited(struct replica_host *of, bool is_awaited);
 
 void __wrap_replica_host_glance(const struct replica_host *of, struct replica_view *view)
 {
@@ -35,6 +36,12 @@ void __wrap_replica_host_set_heartbeats(struct replica_host *of, uint32_t timeou
     (void)of;
     heartbeat_ms = timeout_ms;
     heartbeat_mode = mode;
+}
+
+void __wrap_replica_host_set_awaited(struct replica_host *of, bool is_awaited)
+{
+    (void)of;
+    (void)is_awaited;
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 

@@ -65,6 +65,72 @@ static void the_slower_follower_gets_one_append_per_period(void **state)
     fixture_close(&f);
 }
 
+static void awaited_result(struct fixture *f, uint64_t from)
+{
+    const struct raft_message result = {
+        .type = RAFT_APPEND_ENTRIES_RESULT,
+        .append_entries_result = {
+            .version = 2, .term = fixture_term(f), .last_log_index = last_index(f), .features = 1}};
+    replica_receive(f->replica, &(struct replica_inbound){
+                                    .from = from, .header = {.message = result, .awaited = true}});
+}
+
+static void a_follower_with_waiting_clients_hears_everything_at_once(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead_without_3(&f);
+    awaited_result(&f, 3);
+    for (int i = 0; i < 3; i++) {
+        f.sent_count = 0;
+        commit_with(&f, 2);
+        expect_appends(&f, 3, 1, 1);
+        f.sent_count = 0;
+        awaited_result(&f, 3);
+        awaited_result(&f, 3); // The response to the notice causes no other.
+        assert_int_equal(f.sent_count, 1);
+        assert_int_equal(f.sent[0].to, 3);
+        assert_int_equal(f.sent[0].message.append_entries.leader_commit, last_index(&f));
+    }
+    fixture_append_result(&f, 3, last_index(&f));
+    f.sent_count = 0;
+    commit_with(&f, 2);
+    assert_int_equal(f.sent_count, 1);
+    assert_int_equal(f.sent[0].to, 2);
+    fixture_close(&f);
+}
+
+static void no_commit_is_told_before_the_leader_has_synced_it(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead_without_3(&f);
+    awaited_result(&f, 3);
+    assert_int_equal(fixture_propose(&f, 10), STATUS_OK);
+    f.sent_count = 0;
+    fixture_append_result(&f, 2, last_index(&f));
+    awaited_result(&f, 3);
+    assert_int_equal(f.sent_count, 0);
+    fixture_write(&f);
+    assert_int_equal(fixture_sent(&f, RAFT_APPEND_ENTRIES)->message.append_entries.leader_commit,
+                     last_index(&f));
+    fixture_close(&f);
+}
+
+static void a_follower_says_whether_clients_wait(void **state)
+{
+    (void)state;
+    struct fixture f;
+    fixture_open(&f, 3, 3);
+    for (int awaited = 1; awaited >= 0; awaited--) {
+        replica_set_awaited(f.replica, awaited);
+        fixture_append(&f, 2, 2, 1, 1, 1, NULL, 0);
+        fixture_write(&f);
+        assert_int_equal(fixture_sent(&f, RAFT_APPEND_ENTRIES_RESULT)->awaited, awaited);
+    }
+    fixture_close(&f);
+}
+
 static void a_quiet_group_defers_nothing(void **state)
 {
     (void)state;
@@ -194,6 +260,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_slower_follower_gets_one_append_per_period),
+        cmocka_unit_test(a_follower_with_waiting_clients_hears_everything_at_once),
+        cmocka_unit_test(no_commit_is_told_before_the_leader_has_synced_it),
+        cmocka_unit_test(a_follower_says_whether_clients_wait),
         cmocka_unit_test(a_quiet_group_defers_nothing),
         cmocka_unit_test(the_followers_swap_when_the_needed_one_pauses),
         cmocka_unit_test(large_entries_do_not_wait),
