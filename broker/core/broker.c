@@ -379,20 +379,31 @@ static void count_day(struct broker *broker)
                     counters_visible(&counters), broker->counters.messages_out);
 }
 
-void broker_serve_due(struct broker *broker)
+static uint64_t first_due_ms(const struct broker *broker)
 {
+    uint64_t delay_ms =
+        broker_drives(broker) ? machine_delayed_next_ms(broker->machine) : UINT64_MAX;
+    return u64_min(delay_ms, pops_next_due_ms(&broker->consume->pops));
+}
+
+bool broker_serve_due(struct broker *broker)
+{
+    bool was_due = first_due_ms(broker) <= broker_now_ms(broker);
     pops_wake_due(&broker->consume->pops);
     if (!catch_up_is_behind(broker)) { // As in a tick.
         scheduler_tick(&broker->produce->scheduler);
     }
+    return was_due;
 }
 
 uint64_t broker_next_due_ms(const struct broker *broker)
 {
-    uint64_t due_ms = broker_leads(broker) ? machine_delayed_next_ms(broker->machine) : UINT64_MAX;
-    due_ms = u64_min(due_ms, pops_next_due_ms(&broker->consume->pops));
-    uint64_t now_ms = due_ms == UINT64_MAX ? due_ms : broker_now_ms(broker);
-    return due_ms > now_ms ? due_ms - now_ms : 0;
+    uint64_t due_ms = first_due_ms(broker);
+    if (due_ms == UINT64_MAX) {
+        return 0;
+    }
+    uint64_t now_ms = broker_now_ms(broker);
+    return due_ms > now_ms ? due_ms - now_ms : 1;
 }
 
 void broker_tick(struct broker *broker)

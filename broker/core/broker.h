@@ -294,9 +294,10 @@ void broker_on_state(struct broker *broker, const struct replica_state *state);
 
 /* At the end of each loop turn: propose what was gathered, wake what was waited for. */
 void broker_turn_end(struct broker *broker);
-/* Delivers the delayed messages and retries that are due, as each tick does. Call it between two
- * ticks, after the wait that broker_next_due_ms() returns; that is 0 if no wait is needed. */
-void broker_serve_due(struct broker *broker);
+/* Delivers the delayed messages and retries that are due, as each tick does; false if none was. */
+bool broker_serve_due(struct broker *broker);
+/* The wait in ms after which to call broker_serve_due() between two ticks; 0 if there is no need.
+ */
 uint64_t broker_next_due_ms(const struct broker *broker);
 
 /* Every BROKER_TICK_MS or so. */

@@ -2,10 +2,13 @@
 #include "broker/host/group_internal.h"
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/hooks.h"
+#include "common/base/min_max.h"
 
 enum { DOZE_AFTER_MS = LIMITS_PICK(2000, 100), DOZING_TICK_MS = 4 * BROKER_TICK_MS };
 /* A consumer has no pull waiting while it handles a response, but will soon have one again. */
 enum { AWAITED_MS = 1000 };
+/* Deliveries that are due closer together than this share a log entry and its syncs. */
+enum { DUE_GAP_MS = 10 };
 
 static uint64_t activity(const struct group_host *host)
 {
@@ -93,7 +96,10 @@ static void on_due(uv_timer_t *timer)
     struct group_host *host = timer->data;
     host->ticks.due_ms = 0;
     if (host->stopping == RUNNING) {
-        broker_serve_due(&host->broker);
+        // The loop's clock and the log's round differently, so the timer may fire too soon.
+        if (broker_serve_due(&host->broker)) {
+            host->ticks.served_ms = uv_now(&host->loop);
+        }
         turns_again(&host->turns);
     }
 }
@@ -112,11 +118,11 @@ void ticks_turn_end(struct group_host *host)
     tell_of_waiting_pulls(host);
     // A delayed message or a retry would otherwise be half a tick late.
     uint64_t wait_ms = host->stopping == RUNNING ? broker_next_due_ms(&host->broker) : 0;
-    uint64_t due_ms = uv_now(&host->loop) + wait_ms;
+    uint64_t due_ms = u64_max(uv_now(&host->loop) + wait_ms, host->ticks.served_ms + DUE_GAP_MS);
     if (wait_ms > 0 && wait_ms <= BROKER_TICK_MS &&
         (host->ticks.due_ms == 0 || due_ms < host->ticks.due_ms)) {
         host->ticks.due_ms = due_ms;
-        uv_timer_start(&host->ticks.due, on_due, wait_ms, 0);
+        uv_timer_start(&host->ticks.due, on_due, due_ms - uv_now(&host->loop), 0);
     }
     if (host->ticks.dozes && (host->ticks.activity != activity(host) || host->broker.tick_stepped ||
                               host->stopping != RUNNING)) {

@@ -13,6 +13,7 @@ struct ticks {
     uv_timer_cb on_tick;
     uv_timer_t due;            /* For a delivery that is due before the next tick, */
     uint64_t due_ms;           /* at this loop time; 0 if it is not running. */
+    uint64_t served_ms;        /* When `due` last delivered something. */
     uint64_t awaited_until_ms; /* Until this loop time, consumers count as waiting here. */
     bool dozes;
     uint64_t activity;  /* A value that changes with each request, applied entry and new leader. */

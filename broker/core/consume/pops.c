@@ -60,6 +60,7 @@ static bool subscribe(struct broker *broker, const struct pop *pop);
 static void park(struct pops *pops, struct pop *pop, bool again);
 static wait_abandon_cb abandon;
 static void wake(struct pops *pops, struct slice topic);
+static void watch_next_due(struct pops *pops, const struct pop *pop);
 
 void pops_init(struct pops *pops, struct broker *broker)
 {
@@ -311,6 +312,7 @@ static void on_taken(struct broker *broker, struct pop *pop, enum take_outcome o
 {
     struct pops *pops = &broker->consume->pops;
     wake(pops, name_slice(&pop->topic)); // Others may pop there now.
+    watch_next_due(pops, pop);
     pop->moves += outcome == TAKE_MOVED;
     pop->refusals += outcome == TAKE_OVERTAKEN;
     if (outcome == TAKE_ANSWERED) {
@@ -382,6 +384,17 @@ static bool watch_due(struct pops *pops, struct parked_topic *topic,
         heap_put(&pops->soon, &topic->soon, due_ms, 0);
     }
     return due_ms <= now_ms;
+}
+
+/* The same for the other pops of a group, after this one has taken what was due. */
+static void watch_next_due(struct pops *pops, const struct pop *pop)
+{
+    struct parked_topic *topic = topic_find(pops, name_slice(&pop->topic));
+    struct map_node *node =
+        topic == NULL ? NULL : map_find(&topic->groups, name_slice(&pop->group));
+    if (node != NULL) {
+        watch_due(pops, topic, CONTAINER_OF(node, struct parked_group, node));
+    }
 }
 
 /* Takes the pop. */

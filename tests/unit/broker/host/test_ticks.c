@@ -4,6 +4,9 @@
 #include "broker/host/group_internal.h"
 #include "tests/support/broker_expect.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 enum { LONG_IDLE_MS = 60000, BUSY_MS = 20, IDLE_MS = 50 };
 
 static struct harness *harness;
@@ -141,6 +144,27 @@ static void only_the_leader_stays_awake_for_a_half_message(void **state)
     assert_true(dozes_when_idle());
 }
 
+static void deliveries_that_are_due_close_together_share_a_timer(void **state)
+{
+    (void)state;
+    harness_raise_level(harness);
+    char properties[64];
+    snprintf(properties, sizeof properties, "TIMER_DELIVER_MS\001%" PRIu64 "\002",
+             broker_now_ms(&harness_leader(harness)->broker) + 3);
+    struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
+    send_message(pipe, 1, "T", properties, slice_text("m"));
+    harness_commit(harness);
+    expect_answer(pipe, 1, 0);
+    harness_disconnect(pipe);
+    host->broker.log_clock = harness_leader(harness)->broker.log_clock;
+    ticks_turn_end(host);
+    assert_int_equal(uv_timer_get_due_in(&host->ticks.due), 3);
+    host->ticks.due_ms = 0;
+    host->ticks.served_ms = uv_now(&host->loop);
+    ticks_turn_end(host);
+    assert_int_equal(uv_timer_get_due_in(&host->ticks.due), 10);
+}
+
 static void the_scrub_keeps_its_rate(void **state)
 {
     (void)state;
@@ -195,6 +219,7 @@ int main(void)
         TEST(a_request_ends_a_doze_at_once),
         TEST(a_replica_with_work_does_not_doze),
         TEST(only_the_leader_stays_awake_for_a_half_message),
+        TEST(deliveries_that_are_due_close_together_share_a_timer),
         TEST(the_scrub_keeps_its_rate),
         TEST(a_scan_of_the_meters_keeps_its_pace),
         TEST(heartbeats_follow_the_doze_and_the_number_of_groups),

@@ -32,20 +32,26 @@ static void a_pop_waits_for_one_that_is_due(void **state)
 static void one_that_is_due_between_two_ticks_waits_for_neither(void **state)
 {
     (void)state;
-    enum { LEFT_MS = 7 };
+    enum { APART_MS = 7 };
     struct broker *broker = &harness_leader(harness)->broker;
-    send_some("", 1);
-    popped(consumer, "32", "0");
+    send_some("", 2);
+    popped(consumer, "1", "0");
+    harness->now_ms += APART_MS;
+    popped(consumer, "1", "1");
     pop_and_wait(consumer, 3);
+    pop_and_wait(consumer, 4);
     assert_int_equal(broker_next_due_ms(broker), 0);
-    harness->now_ms += BROKER_TICK_MS - LEFT_MS;
+    harness->now_ms += BROKER_TICK_MS - 2 * APART_MS;
     harness_advance(harness, INVISIBLE_MS - BROKER_TICK_MS);
-    assert_int_equal(broker_next_due_ms(broker), LEFT_MS);
-    expect_silence(consumer);
-    harness->now_ms += LEFT_MS;
-    broker_serve_due(broker);
-    harness_commit(harness);
-    expect_offsets(expect_answer(consumer, 3, 0), "0");
+    for (int32_t i = 0; i < 2; i++) {
+        assert_int_equal(broker_next_due_ms(broker), APART_MS);
+        assert_false(broker_serve_due(broker));
+        expect_silence(consumer);
+        harness->now_ms += APART_MS;
+        assert_true(broker_serve_due(broker));
+        harness_commit(harness);
+        expect_offsets(expect_answer(consumer, 3 + i, 0), i == 0 ? "0" : "1");
+    }
     assert_int_equal(broker_next_due_ms(broker), 0);
 }
 
