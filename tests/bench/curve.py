@@ -30,6 +30,8 @@ SENDERS = 64
 WINDOW_SECONDS = 2
 POINT_WINDOWS = 3
 WARM_UP_SECONDS, APACHE_WARM_UP_SECONDS = 80, 300
+# With slow syncs, Apache's commits fall behind its half messages, and take minutes to catch up.
+CLOUD_WARM_UP_RATE = 1500
 PATIENCE_SECONDS = 120
 
 
@@ -52,7 +54,8 @@ class Side:
         self.loads: queue.Queue[Load] = queue.Queue()
         threading.Thread(target=self._listen, daemon=True).start()
         seconds = APACHE_WARM_UP_SECONDS if self.is_apache else WARM_UP_SECONDS
-        warm = self._windows(FLAT_OUT, SENDERS, seconds // WINDOW_SECONDS)
+        warm = self._windows(CLOUD_WARM_UP_RATE if host else FLAT_OUT, SENDERS,
+                             seconds // WINDOW_SECONDS)
         print(f"{name} warmed up:", *(round(load.rate) for load in warm[4::10]), flush=True)
         self._rest()
 
