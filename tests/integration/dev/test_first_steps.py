@@ -46,4 +46,5 @@ def test_a_transaction_survives_its_leader(tmp_path, page):
             name = name or "".join(TRANSACTION.findall(printed)[:1])
             assert re.match(pattern_of(shown), TRANSACTION.sub("NAME", printed)), printed
             assert ("is paid" in printed) == ("is paid" in shown)
-        assert "node-1" in dev.output.read_text().partition("Ready.")[2]
+        wait_for("the report of the killed node",
+                 lambda: "node-1" in dev.output.read_text().partition("Ready.")[2])

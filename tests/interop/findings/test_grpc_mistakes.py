@@ -19,7 +19,7 @@ def cluster():
         yield started
 
 
-@pytest.mark.parametrize("name", ["java", "python"])
+@pytest.mark.parametrize("name", [pytest.param("java", marks=pytest.mark.long), "python"])
 def test_the_nameserver_as_endpoint_is_named(cluster, name):
     def after_trying():
         sdk.attempt("producer", "Payments")
