@@ -35,6 +35,7 @@ static struct {
     struct route_table *tables[SIM_NAMESERVERS_MAX]; /* NULL: that nameserver is down. */
     /* Since that nameserver started. */
     uint64_t unreached_us[SIM_NAMESERVERS_MAX][SIM_GROUPS_MAX];
+    bool unlisted[SIM_GROUPS_MAX]; /* Remembered for the times when no node is up to say so. */
     size_t count;
     struct tracked topics[TRACKED_MAX];
     uint64_t judged;
@@ -90,14 +91,14 @@ void __wrap_queue_drains_on_topic_changed(struct broker *broker, const struct to
 
 /* --- The rule --------------------------------------------------------------------------------- */
 
-static bool is_retiring(size_t group)
+static bool has_reached(size_t group, enum group_state state)
 {
-    bool retiring = sim_group_retired(group);
+    bool reached = sim_group_retired(group) || keys.unlisted[group];
     for (size_t node = 0; node < sim_node_count(); node++) {
         const struct broker *broker = sim_node_broker(node, group);
-        retiring |= broker != NULL && broker->group_state >= GROUP_CLOSING;
+        reached |= broker != NULL && broker->group_state >= state;
     }
-    return retiring;
+    return reached;
 }
 
 static void judge_group(size_t index, struct tracked *topic, size_t group, int32_t queues)
@@ -114,7 +115,7 @@ static void judge_group(size_t index, struct tracked *topic, size_t group, int32
             return;
         }
     }
-    if (queues != 0 || !is_retiring(group)) {
+    if (queues != 0 || !has_reached(group, GROUP_CLOSING)) {
         sim_violation("keys", "%s gives %s %d queues in %s, after clients were given %d",
                       sim_nameserver_host(index)->name, topic->name.text, queues,
                       sim_group_name(group), history->queues[history->floor[index]]);
@@ -206,6 +207,7 @@ static void look(struct sim_event *event)
 {
     uint64_t period_us = LOOK_US * keys.plan->scale;
     for (size_t group = 0; group < sim_group_count(); group++) {
+        keys.unlisted[group] = has_reached(group, GROUP_UNLISTED);
         bool unreached = false;
         for (size_t node = 0; node < sim_node_count() && !unreached; node++) {
             unreached = sim_node_up(node) && !reaches(node, group);
