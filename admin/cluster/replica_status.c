@@ -58,11 +58,22 @@ static bool lacks_link(const json_t *group)
     return lacks;
 }
 
-/* Asks again while a link is down, for as long as *patience_ms lasts. */
+/* In a leadership transfer all replicas respond, but for a moment none may lead with a quorum. */
+static bool may_be_transferring(const json_t *group)
+{
+    const json_t *rows = json_object_get(group, "replicas");
+    bool may = row_health(group) == HEALTH_NO_LEADER || row_health(group) == HEALTH_NO_QUORUM;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        may &= json_object_get(json_array_get(rows, i), "status") != NULL;
+    }
+    return may && json_array_size(rows) > 1;
+}
+
+/* Asks again while a link is down or the leader may be changing, as long as *patience_ms lasts. */
 static json_t *settled_status(struct cli *cli, const struct broker_data *group, int *patience_ms)
 {
     json_t *status = ask_group(cli, group);
-    while (*patience_ms > 0 && lacks_link(status)) {
+    while (*patience_ms > 0 && (lacks_link(status) || may_be_transferring(status))) {
         usleep(RELINK_POLL_MS * 1000);
         *patience_ms -= RELINK_POLL_MS;
         json_decref(status);
