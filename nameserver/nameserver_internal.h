@@ -38,6 +38,7 @@ struct connection {
     struct route_waiter waiter;
     struct list in_scouts;
     struct refused refused;
+    struct go_address *go_address; /* NULL unless go_clients_note() has counted it. */
 };
 
 /* Who may send a request once the cluster key is required. */
@@ -71,6 +72,7 @@ struct nameserver {
     struct route_refusals refusals;
     struct kv_config *kv;
     struct callers callers;
+    struct map go_addresses; /* See go_clients.h. */
     struct deleted_topics deleted;
     struct list connections; /* struct connection */
     size_t connection_count;

@@ -13,6 +13,7 @@
 #include "broker/core/channel/standing.h"
 #include "broker/core/config/live_settings.h"
 #include "broker/core/config/settings.h"
+#include "broker/core/consume/store_host.h"
 #include "broker/core/metadata/retention.h"
 #include "broker/core/read/store_reads.h"
 #include "broker/core/replication/balancer.h"
@@ -31,7 +32,6 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/random.h"
-#include "common/base/security/proxy_protocol.h"
 #include "common/remoting/cluster/topology.h"
 #include "common/remoting/diagnosis/mishaps.h"
 #include "raft-glue/replica_machine.h"
@@ -189,9 +189,7 @@ struct broker {
     struct timekeeper timekeeper;
     struct rates rates;
     struct traffic traffic;
-    /* From the host: the route's externalAddress or stableAddress as IPv4; address 0: none. */
-    struct host store_alias;
-    struct proxy_list inner_networks;
+    struct store_hosts store_hosts;
     struct mishaps mishaps; /* See channel/client_mishaps.h. */
     struct day_totals day_totals;
     struct broker_counters counters;

@@ -87,7 +87,7 @@ struct channel {
     bool relayed;       /* The leader has heard of it from us. */
     uint64_t announced; /* The connection to the leader that its heartbeat went over; 0: none. */
     struct host host;   /* The client's address. */
-    uint32_t dialed;    /* This host's address of the connection; set if there is a store_alias. */
+    uint32_t dialed;    /* This host's address of the connection, if store hosts have an alias. */
     bool has_cluster_key;
     bool proxied;               /* A PROXY header has named `host`. */
     bool from_gateway;          /* A gRPC client is behind it, so its cluster key does not count. */

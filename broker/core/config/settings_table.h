@@ -53,8 +53,8 @@
         "leader.")                                                                                 \
     KEY("trustedProxies", CONFIG_TEXT, "", 0, 0, TRUSTED_PROXIES_HELP) \
     KEY("innerNetworks", CONFIG_TEXT, "", 0, 0,                                                    \
-        "IPv4 ranges, separated by semicolons, of Go consumers behind NAT or a proxy that cannot " \
-        "reach externalAddress. They send dead letters to the node's own address.")                \
+        "IPv4 ranges, separated by semicolons, with the addresses in the client ids of all inner " \
+        "Go consumers. If it is set, all others send their dead letters to externalAddress.")      \
     KEY("floatingAddresses", CONFIG_TEXT, "", 0, 0,                                                \
         "IPv4 addresses that keepalived moves between the hosts: one ADDRESS for all broker "      \
         "groups, or GROUP@ADDRESS for each, separated by semicolons.")                             \

@@ -186,6 +186,7 @@ enum status process_pull(struct broker *broker, struct request *request)
     pull.brings_filter = (header.sys_flag & PULL_SUBSCRIPTION) != 0;
     const struct client_group *joined = channel_consumes_in(request->channel, header.group);
     pull.lite = puller_of(request->command, header.sys_flag).lite;
+    pull.from_go = request->command->language == LANGUAGE_GO;
     pull.pushes = joined != NULL && joined->consume_type == CONSUME_PASSIVELY &&
                   joined->message_model == MODEL_CLUSTERING && !pull.lite;
     pull.unfinished = pull.pushes && can_drop_earlier(request, &header);

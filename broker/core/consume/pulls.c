@@ -259,7 +259,7 @@ static void send_messages(struct broker *broker, const struct pull *pull,
     broker->counters.messages_out += found->count;
     broker->counters.bytes_out += messages.size;
     struct buf readdressed = {0};
-    if (store_host_replace(broker, &pull->to, messages, &readdressed)) {
+    if (pull->from_go && store_host_replace(broker, &pull->to, messages, &readdressed)) {
         messages = buf_slice(&readdressed);
     }
     struct buf repeated = {0};

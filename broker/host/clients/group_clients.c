@@ -181,11 +181,13 @@ static void follow_alias(struct group_host *host)
         bool found = resolved.count > 0 && resolved.addresses[0].any.sa_family == AF_INET;
         alias.address = found ? ntohl(resolved.addresses[0].v4.sin_addr.s_addr) : 0;
     }
-    if (broker->store_alias.address == 0 && alias.address != 0) {
-        ASSERT(proxy_list_read(host->settings->config, "innerNetworks", &broker->inner_networks) ==
+    struct store_hosts *hosts = &broker->store_hosts;
+    if (hosts->alias.address == 0 && alias.address != 0) {
+        ASSERT(proxy_list_read(host->settings->config, "innerNetworks", &hosts->inner_networks) ==
                STATUS_OK);
     }
-    broker->store_alias = (struct host){.address = alias.address, .port = alias.port};
+    hosts->alias = (struct host){.address = alias.address, .port = alias.port};
+    hosts->has_stable_address = aliases.stable.port != 0;
 }
 
 void group_clients_tick(struct group_host *host)
@@ -348,7 +350,7 @@ void group_on_pending(struct listener *listener)
     client->channel = broker_channel_open(&host->broker, conn, conn_peer(conn));
     client->conn = conn;
     follow_alias(host); // The first tick may be yet to come.
-    if (host->broker.store_alias.address != 0) {
+    if (host->broker.store_hosts.alias.address != 0) {
         client->channel->dialed = conn_dialed_address(conn);
     }
     if (host->settings->floating.count > 0) {

@@ -41,8 +41,7 @@ struct group_clients {
     struct client_counts applications;
     struct conn_share share;
     struct proxy_list proxies;
-    uint64_t
-        alias_due_ms; /* Loop time at which the name of the broker's store_alias is resolved. */
+    uint64_t alias_due_ms; /* Loop time at which the name in the store hosts is resolved. */
     /* The broker's count of evictions when revoked users' connections were last handled. */
     uint64_t evictions;
     uint64_t rejected; /* The number of connections rejected for lack of file descriptors. */

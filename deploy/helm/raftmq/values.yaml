@@ -76,7 +76,8 @@ nameserver:
 stableAddress:
   enabled: true
 
-# Clients outside Kubernetes, through the proxy.
+# Clients outside Kubernetes, through the proxy. For orderly Go consumers there, also put
+# innerNetworks, with the pods' range, in `settings`.
 external:
   host: ""  # The name or IPv4 address that they use. Empty: off.
   type: LoadBalancer  # Or NodePort.

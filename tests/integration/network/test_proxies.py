@@ -3,12 +3,11 @@
 import json
 import socket
 import ssl
-import struct
 import time
 
 import pytest
 
-from tests.integration.remoting import encode, pull, send_fields
+from tests.integration.remoting import encode, send_fields
 from tests.testkit.clients.operations import call
 from tests.testkit.cluster import Cluster, wait_for
 from tests.testkit.clusters.secured import Signed, denied
@@ -16,7 +15,6 @@ from tests.testkit.codes import Request
 
 V1 = b"PROXY TCP4 10.0.0.7 10.0.0.1 4711 10911\r\n"
 V2 = b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c" + bytes([10, 0, 0, 7, 10, 0, 0, 1]) + b"\x12\x67\0\1"
-STORE_HOST_AT = 64
 
 
 def through(address, user, *pieces, source="127.0.0.1", secret=None):
@@ -101,31 +99,3 @@ def test_one_users_failed_logins_delay_only_that_user(cluster):
     assert guesses() < min(256 + 20 * (time.monotonic() - began) + 20, 1000)
     for guesser in guessers:
         guesser.close()
-
-
-def test_a_go_client_from_outside_gets_the_external_address_as_store_host():
-    with Cluster(nodes=1, groups=1, settings={
-            "externalAddress": "203.0.113.5:30911", "trustedProxies": "127.0.0.1",
-            "innerNetworks": "172.17.0.0/16"}) as single:
-        single.wait_ready()
-        single.create_topic("T", 1)
-        address = single.address(1, "broker-a")
-        for _ in range(2):
-            assert send(through(address, None)).code == 0
-
-        def store_hosts(language, client, *header):
-            with through(address, None, *header) as connection:
-                heartbeat = json.dumps({"clientID": f"{client}@1", "consumerDataSet": [
-                    {"groupName": "G", "subscriptionDataSet": []}]}).encode()
-                connection.send_raw(encode(Request.HEART_BEAT, {}, heartbeat).replace(
-                    b'"OTHER"', f'"{language}"'.ljust(7).encode()))
-                body = pull(connection, "T", 0, 0).body
-            places = [struct.unpack_from(">4sI", body, at + STORE_HOST_AT)
-                      for at in (0, len(body) // 2)]
-            return {f"{socket.inet_ntoa(host)}:{port}" for host, port in places}
-
-        assert store_hosts("GO", "192.168.1.2") == {"203.0.113.5:30911"}
-        assert store_hosts("GO", "10.0.0.7", V1) == {"203.0.113.5:30911"}
-        assert store_hosts("GO", "172.17.0.2") == {address}
-        assert store_hosts("GO", "127.0.3.4") == {address}
-        assert store_hosts("JAVA", "192.168.1.2") == {address}

@@ -1,4 +1,5 @@
 // rocketmq-client-go under the line protocol of agent.py. Arguments: nameserver, topic.
+// With ORDERLY in the environment, the consumer is orderly and fails on the body "poison".
 package main
 
 import (
@@ -57,14 +58,23 @@ func main() {
 		producer.WithGroupName("T"+topic), producer.WithInstanceName("transactions"),
 		producer.WithCredentials(user))
 	must(err)
-	push, err := rocketmq.NewPushConsumer(consumer.WithNsResolver(resolver),
-		consumer.WithGroupName("C"+topic), consumer.WithCredentials(user))
+	options := []consumer.Option{consumer.WithNsResolver(resolver),
+		consumer.WithGroupName("C" + topic), consumer.WithCredentials(user)}
+	orderly := os.Getenv("ORDERLY") != ""
+	if orderly {
+		options = append(options, consumer.WithConsumerOrder(true), consumer.WithMaxReconsumeTimes(1),
+			consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
+	}
+	push, err := rocketmq.NewPushConsumer(options...)
 	must(err)
 	must(push.Subscribe(topic, consumer.MessageSelector{},
 		func(_ context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
 			lock.Lock()
 			defer lock.Unlock()
 			for _, message := range messages {
+				if orderly && string(message.Body) == "poison" {
+					return consumer.SuspendCurrentQueueAMoment, nil
+				}
 				received = append(received, string(message.Body))
 			}
 			return consumer.ConsumeSuccess, nil
