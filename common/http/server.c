@@ -96,7 +96,13 @@ bool http_fail(struct http_response *response, enum http_code code, const char *
     return false;
 }
 
-static struct deadline *deadline_of(struct MHD_Connection *connection)
+/* What the server keeps for a connection. */
+struct visit {
+    struct deadline *deadline;
+    bool has_asked; /* A request's headers have arrived. */
+};
+
+static struct visit *visit_of(struct MHD_Connection *connection)
 {
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
@@ -171,7 +177,7 @@ static enum MHD_Result respond(struct MHD_Connection *connection, struct http_re
             MHD_add_response_header(reply, headers[i][0], headers[i][1]);
         }
     }
-    deadline_enter(deadline_of(connection), HTTP_SENDING);
+    deadline_enter(visit_of(connection)->deadline, HTTP_SENDING);
     enum MHD_Result result = MHD_queue_response(connection, response->code, reply);
     MHD_destroy_response(reply);
     return result;
@@ -205,8 +211,17 @@ static const char *reason_of(enum http_code code, bool *kept_out)
 #undef REASON
 }
 
+static struct host peer_of(struct MHD_Connection *connection)
+{
+    struct http_request request = {.connection = connection};
+    struct in_addr address = {0};
+    read_peer(&request);
+    (void)inet_pton(AF_INET, request.peer, &address);
+    return (struct host){.address = ntohl(address.s_addr)};
+}
+
 /* Other errors are counted without their text, which can quote a message's key. */
-static void count_rejection(const struct http_server *server, struct http_request *request,
+static void count_rejection(const struct http_server *server, const struct http_request *request,
                             const struct http_response *response)
 {
     bool kept_out;
@@ -216,9 +231,6 @@ static void count_rejection(const struct http_server *server, struct http_reques
         return;
     }
     SCOPED(buf_close) struct buf text = {0};
-    struct in_addr address = {0};
-    read_peer(request);
-    (void)inet_pton(AF_INET, request->peer, &address);
     buf_put_text(&text, request->path);
     if (kept_out && response->body.size > 0) {
         buf_printf(&text, " %.*s", (int)response->body.size - 1, (const char *)response->body.data);
@@ -229,7 +241,7 @@ static void count_rejection(const struct http_server *server, struct http_reques
                                       .reason = reason,
                                       .weight = kept_out ? REJECTION_OF_TOOL : REJECTION_LISTED,
                                       .text = buf_slice(&text),
-                                      .client.address = ntohl(address.s_addr)});
+                                      .client = peer_of(request->connection)});
 }
 
 /* Checks a request by its headers, before any of the body is read. If it returns false, *response
@@ -272,6 +284,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     struct http_response response = {.code = HTTP_OK, .type = "text/plain; charset=utf-8"};
     if (body == NULL) {
         *state = mem_zalloc(sizeof *body);
+        visit_of(connection)->has_asked = true;
         if (acceptable(&request, method, &response)) {
             return MHD_YES;
         }
@@ -283,7 +296,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
         *piece_size = 0;
         return body->size <= HTTP_BODY_MAX ? MHD_YES : MHD_NO;
     }
-    deadline_enter(deadline_of(connection), HTTP_HANDLING);
+    deadline_enter(visit_of(connection)->deadline, HTTP_HANDLING);
     request.body = buf_slice(body);
     read_peer(&request);
     int seen =
@@ -307,20 +320,36 @@ static void on_completed(void *context, struct MHD_Connection *connection, void 
         *state = NULL;
     }
     if (code == MHD_REQUEST_TERMINATED_COMPLETED_OK) {
-        deadline_enter(deadline_of(connection), HTTP_RECEIVING);
+        deadline_enter(visit_of(connection)->deadline, HTTP_RECEIVING);
     }
 }
 
-static void on_connection(void *context, struct MHD_Connection *connection, void **deadline,
+static void on_connection(void *context, struct MHD_Connection *connection, void **state,
                           enum MHD_ConnectionNotificationCode code)
 {
+    const struct http_server *server = context;
+    struct visit *visit = *state;
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-        *deadline = deadline_add(
-            context,
+        *state = visit = mem_zalloc(sizeof *visit);
+        visit->deadline = deadline_add(
+            server->deadlines,
             MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
-    } else if (*deadline != NULL) {
-        deadline_remove(*deadline);
-        *deadline = NULL;
+    } else if (visit != NULL) {
+        // libmicrohttpd does not report the result of a handshake.
+        if (server->tls && !visit->has_asked) {
+            log_rejection(
+                server->options.log,
+                &(struct rejection){
+                    .port = REJECTED_AT_HTTP,
+                    .request = REJECTED_CONNECTION,
+                    .reason = "NO_REQUEST",
+                    .text = slice_text(
+                        "the TLS handshake failed, or the peer left before its first request"),
+                    .client = peer_of(connection)});
+        }
+        deadline_remove(visit->deadline);
+        free(visit);
+        *state = NULL;
     }
 }
 
@@ -428,8 +457,8 @@ static enum status replace_daemon(struct http_server *server)
             flags, 0, NULL, NULL, on_request, server, MHD_OPTION_LISTEN_SOCKET, socket,
             MHD_OPTION_CONNECTION_LIMIT, (unsigned)HTTP_CONNECTIONS_MAX,
             MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY,
-            MHD_OPTION_NOTIFY_CONNECTION, on_connection, server->deadlines,
-            MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
+            MHD_OPTION_NOTIFY_CONNECTION, on_connection, server, MHD_OPTION_NOTIFY_COMPLETED,
+            on_completed, NULL, MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
     }
     if (daemon == NULL) {
         log_error(server->options.log, "cannot serve HTTP", "%s", strerror(errno));

@@ -341,6 +341,10 @@ class Https(unittest.TestCase):
         with cluster:
             cluster.wait_ready()
             cluster.wait_readiness(1, 200, "ok")
+            with socket.create_connection(("127.0.0.1", cluster.http_ports[1])) as raw:
+                self.assertRaises(ssl.SSLError, ssl.create_default_context().wrap_socket, raw,
+                                  server_hostname="127.0.0.1")
+            wait_for("the rejection", lambda: "NO_REQUEST" in cluster.cli("rejection", "list"))
             renew()
             reload("HTTPS certificate reloaded")
             key.write_text("broken")
