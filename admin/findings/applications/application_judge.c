@@ -198,6 +198,9 @@ static void gather(struct judge *judge, const json_t *report)
             json_object_set_new(evidence, "brokers",
                                 json_pack("[O]", json_object_get(report, "broker")));
         }
+        if (kind == OBSERVED_TOPIC_READ_ONLY) { // Its remedy names one broker group.
+            json_object_set(evidence, "broker", json_object_get(report, "broker"));
+        }
         subject_of(observation, subject);
         bool unproven = json_is_true(json_object_get(observation, "unproven"));
         json_t *subjects = unproven ? judge->unproven : judge->subjects[kind];

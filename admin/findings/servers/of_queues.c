@@ -29,8 +29,8 @@ static bool judge_topic(const char *group, const struct topic_config *topic, jso
         return false;
     }
     char *name = mem_copy_text(topic->name);
-    json_t *evidence =
-        json_pack("{s:s, s:[s], s:[s]}", "topic", name, "topics", name, "brokers", group);
+    json_t *evidence = json_pack("{s:s, s:[s], s:s, s:[s]}", "topic", name, "topics", name,
+                                 "broker", group, "brokers", group);
     if (readable) {
         // The remedy has the count, so only broker groups with the same count share a finding.
         json_auto_t *subject = json_sprintf("%s/%d", name, topic->write_queues);

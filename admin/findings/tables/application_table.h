@@ -121,7 +121,8 @@
     X(TOPIC_READ_ONLY, "topic-read-only", NOTE, "application",                                     \
       "topic {topic} takes no sends on {brokers}; a producer that finds no other queue fails "    \
       "with `No route info`",                                                                      \
-      "If that is not intended, run `raftmq topic create {topic} -p 6 -b BROKER` for each.")       \
+      "If that is not intended, run `raftmq topic create {topic} -p 6 -b {broker}`, and the same " \
+      "for any other of those broker groups.")                                                     \
     X(TOPIC_MISTYPED, "topic-mistyped", WARNING, "application",                                    \
       "a send created topic {topic}, which nobody consumes and whose name resembles "              \
       "{similar}[; clients: {clients}]",                                                           \

@@ -289,11 +289,13 @@
     X(TOPIC_WRITE_ONLY, "topic-write-only", WARNING, "permission",                                 \
       "topic {topic} takes sends on {brokers}, but is not readable there, so consumers get "       \
       "nothing",                                                                                   \
-      "If that is not intended, run `raftmq topic create {topic} -p 6 -b BROKER` for each.")       \
+      "If that is not intended, run `raftmq topic create {topic} -p 6 -b {broker}`, and the same " \
+      "for any other of those broker groups.")                                                     \
     X(QUEUES_UNREADABLE, "queues-unreadable", WARNING, "permission",                               \
       "topic {topic} has {count} write queues on {brokers}, but fewer read queues, so consumers "  \
       "do not get all of its messages",                                                            \
-      "Run `raftmq topic create {topic} --queues {count} -b BROKER` for each.")                    \
+      "Run `raftmq topic create {topic} --queues {count} -b {broker}`, and the same for any "      \
+      "other of those broker groups.")                                                             \
     X(RETENTION_PAUSED, "retention-paused", WARNING, "retention",                                  \
       "{groups}: retention is paused, so old messages do not expire",                              \
       "`raftmq config set retentionPaused=false` resumes it." IN_FORCE)                            \

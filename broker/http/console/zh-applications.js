@@ -82,7 +82,7 @@ export const APPLICATION_FINDINGS = {
     "更正名称或命名空间，或运行 `raftmq topic create {topic}`。客户端在重启之前，会一直请求已删除的主题。"],
   "topic-read-only": [
     "主题 {topic} 在 {brokers} 上不接受发送；找不到其他队列的生产者会报 `No route info`",
-    "若非有意如此，请对每个 Broker 组运行 `raftmq topic create {topic} -p 6 -b BROKER`。"],
+    "若非有意如此，请运行 `raftmq topic create {topic} -p 6 -b {broker}`，其余 Broker 组同理。"],
   "topic-mistyped": [
     "一次发送自动创建了主题 {topic}，它无人消费，且名称与 {similar} 相近[；客户端：{clients}]",
     "更正生产者的主题名，重新发送滞留在其中的消息，然后运行 `raftmq topic delete {topic}`。运行 `raftmq config set autoCreateTopicEnable=false` 后，此类发送会失败。[当前生效的默认值：{byDefault}。][当前生效的节点配置：{byNode}。][当前生效的集群级设置（优先于配置文件）：{byCluster}。][当前生效的 Broker 组设置（优先于配置文件）：{byGroup}。]"],

@@ -208,10 +208,10 @@ export const CLUSTER_FINDINGS = {
     "维护结束后，请运行 `mqadmin addWritePerm -b {groups}`，或依次重启这些 NameServer。"],
   "topic-write-only": [
     "主题 {topic} 在 {brokers} 上可写但不可读，消费者收不到消息",
-    "如果并非有意如此，请对每个 Broker 组运行 `raftmq topic create {topic} -p 6 -b BROKER`。"],
+    "如果并非有意如此，请运行 `raftmq topic create {topic} -p 6 -b {broker}`，其余 Broker 组同理。"],
   "queues-unreadable": [
     "主题 {topic} 在 {brokers} 上有 {count} 个写队列，但读队列更少，消费者收不到全部消息",
-    "请对每个 Broker 组运行 `raftmq topic create {topic} --queues {count} -b BROKER`。"],
+    "请运行 `raftmq topic create {topic} --queues {count} -b {broker}`，其余 Broker 组同理。"],
   "retention-paused": [
     "{groups}：保留期清理已暂停，旧消息不会过期",
     "用 `raftmq config set retentionPaused=false` 恢复。[当前生效的默认值：{byDefault}。][当前生效的节点配置：{byNode}。][当前生效的集群级设置（优先于配置文件）：{byCluster}。][当前生效的 Broker 组设置（优先于配置文件）：{byGroup}。]"],

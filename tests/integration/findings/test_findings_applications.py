@@ -7,7 +7,7 @@ import time
 import unittest
 
 from tests.integration.remoting import message_position, pull, send_fields
-from tests.testkit.cli.remedies import type_remedy
+from tests.testkit.cli.remedies import type_for_each_broker, type_remedy
 from tests.testkit.clients.applications import (
     BROADCASTING,
     KEYS,
@@ -280,9 +280,7 @@ def redeployed(stage, name):
 @mistake("topic-read-only")
 def frozen(stage, name):
     stage.cluster.cli("topic", "create", name, "-p", "4")
-    found = yield []
-    for broker in found["evidence"]["brokers"]:
-        type_remedy(stage.cluster.cli, found, BROKER=broker)
+    type_for_each_broker(stage.cluster.cli, (yield []))
 
 
 @mistake("filter-invalid")

@@ -14,7 +14,7 @@ from tests.integration.ports import port_run
 from tests.integration.remoting import send_fields
 from tests.testkit import servers
 from tests.testkit.cli.findings import of_doctor, of_status, wait_findings
-from tests.testkit.cli.remedies import type_remedy, wait_gone
+from tests.testkit.cli.remedies import type_for_each_broker, type_remedy, wait_gone
 from tests.testkit.cli.stages import stage
 from tests.testkit.clients.operations import call
 from tests.testkit.cluster import Cluster, wait_for
@@ -147,9 +147,7 @@ def test_route_read_only_if_one_nameserver_has_wiped_the_write_permission(site):
 @stage("topic-write-only", "Sink takes sends on broker-a, broker-b, broker-c", doctor_only=True)
 def test_topic_write_only_if_a_topic_is_write_only(site):
     site.cli("topic", "create", "Sink", "-p", "2")
-    found = yield
-    for broker in found["evidence"]["brokers"]:
-        type_remedy(site.cli, found, BROKER=broker)
+    type_for_each_broker(site.cli, (yield))
 
 
 @stage("queues-unreadable", "Half has 4 write queues on broker-b,", doctor_only=True)
@@ -158,7 +156,7 @@ def test_queues_unreadable_if_a_topic_has_more_write_queues_than_read_queues(sit
         for topic, read, write in ("Half", 2, 4), ("Shrinking", 4, 2):
             call(leader, Request.UPDATE_AND_CREATE_TOPIC, topic=topic, readQueueNums=read,
                  writeQueueNums=write, perm=6)
-    type_remedy(site.cli, (yield), BROKER=B)
+    type_remedy(site.cli, (yield))
 
 
 @stage("leader-pinned", "pinned to node 2")

@@ -31,6 +31,14 @@ def type_remedy(cli: Cli, found: dict[str, Any], start: str = "", expect: int | 
         for command in commands)
 
 
+def type_for_each_broker(cli: Cli, found: dict[str, Any]) -> None:
+    """Runs a remedy that names one broker group, and the same for the finding's others."""
+    first = f"-b {found['evidence']['broker']}`"
+    assert first in found["remedy"], found
+    for broker in found["evidence"]["brokers"]:
+        type_remedy(cli, {"remedy": found["remedy"].replace(first, f"-b {broker}`")})
+
+
 def wait_gone(cli: Cli, code: str, seconds: float = 60) -> None:
     """Until `doctor` has examined a node, and has neither this finding nor such a symptom."""
     def gone() -> bool:
