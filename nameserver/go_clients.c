@@ -12,12 +12,15 @@ struct go_address {
     uint32_t address;
     size_t inner;
     size_t external;
+    size_t neighbour;
 };
 
 static size_t *count_of(const struct connection *connection)
 {
     struct go_address *at = connection->go_address;
-    return connection->view == VIEW_EXTERNAL ? &at->external : &at->inner;
+    return connection->view == VIEW_EXTERNAL    ? &at->external
+           : connection->view == VIEW_NEIGHBOUR ? &at->neighbour
+                                                : &at->inner;
 }
 
 static void put_address(const struct go_address *at, struct buf *body)
@@ -25,7 +28,8 @@ static void put_address(const struct go_address *at, struct buf *body)
     uint8_t record[ROUTE_USER_SIZE];
     be32_put(record, at->address);
     record[ROUTE_USER_AT_USE] = (uint8_t)((at->inner > 0 ? ROUTE_USE_INNER : 0) |
-                                          (at->external > 0 ? ROUTE_USE_EXTERNAL : 0));
+                                          (at->external > 0 ? ROUTE_USE_EXTERNAL : 0) |
+                                          (at->neighbour > 0 ? ROUTE_USE_NEIGHBOUR : 0));
     buf_put_slice(body, slice_of(record, sizeof record));
 }
 
@@ -41,9 +45,7 @@ void go_clients_note(struct connection *connection, const struct command *route_
 {
     struct nameserver *nameserver = connection->nameserver;
     uint32_t address = conn_peer(connection->conn).address;
-    if (route_request->language != LANGUAGE_GO || connection->go_address != NULL || address == 0 ||
-        (nameserver->external.port == 0 &&
-         !config_boolean(nameserver->options.settings, "containerRoutes"))) {
+    if (route_request->language != LANGUAGE_GO || connection->go_address != NULL || address == 0) {
         return;
     }
     struct map_node *node = map_find(&nameserver->go_addresses, slice_of(&address, sizeof address));
@@ -61,13 +63,22 @@ void go_clients_note(struct connection *connection, const struct command *route_
     put_address(connection->go_address, &body);
     LIST_FOREACH(at, &nameserver->route_search.scouts)
     {
-        send_addresses(CONTAINER_OF(at, struct connection, in_scouts), &body);
+        struct connection *broker = CONTAINER_OF(at, struct connection, in_scouts);
+        if (broker->hears_of_go_clients) {
+            send_addresses(broker, &body);
+        }
     }
     buf_close(&body);
 }
 
-void go_clients_tell(struct connection *broker)
+void go_clients_tell(struct connection *broker, const struct command *registration)
 {
+    struct slice external = {0};
+    command_find(registration, FIELD_EXTERNAL_ADDRESS, &external);
+    if (broker->hears_of_go_clients || external.size == 0) {
+        return;
+    }
+    broker->hears_of_go_clients = true;
     struct buf body = {0};
     MAP_FOREACH(node, &broker->nameserver->go_addresses)
     {
@@ -82,7 +93,8 @@ void go_clients_tell(struct connection *broker)
 void go_clients_forget(struct connection *connection)
 {
     struct go_address *at = connection->go_address;
-    if (at != NULL && --*count_of(connection) == 0 && at->inner + at->external == 0) {
+    if (at != NULL && --*count_of(connection) == 0 &&
+        at->inner + at->external + at->neighbour == 0) {
         map_remove(&connection->nameserver->go_addresses, &at->node);
         free(at);
     }

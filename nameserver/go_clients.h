@@ -10,8 +10,9 @@ struct connection;
 /* Call it before a route is sent, so that the brokers hear of a client before it connects. */
 void go_clients_note(struct connection *connection, const struct command *route_request);
 
-/* Tells a broker that has just registered about the clients that are connected already. */
-void go_clients_tell(struct connection *broker);
+/* Call it for each registration. A broker with an externalAddress is told of the clients that are
+ * connected already, and from then on of new ones. */
+void go_clients_tell(struct connection *broker, const struct command *registration);
 
 /* Before a connection is freed. */
 void go_clients_forget(struct connection *connection);

@@ -75,9 +75,7 @@ static void respond(struct connection *connection, const struct command *command
     nameserver_answer(connection->nameserver, command, conn_id(connection->conn), connection->view,
                       &response);
     if (command->code == REQUEST_REGISTER_BROKER) {
-        if (!list_linked(&connection->in_scouts)) {
-            go_clients_tell(connection);
-        }
+        go_clients_tell(connection, command);
         route_search_enlist(connection);
     } else if (command->code == REQUEST_GET_ROUTEINFO_BY_TOPIC) {
         go_clients_note(connection, command);

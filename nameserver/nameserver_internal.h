@@ -39,6 +39,7 @@ struct connection {
     struct list in_scouts;
     struct refused refused;
     struct go_address *go_address; /* NULL unless go_clients_note() has counted it. */
+    bool hears_of_go_clients;      /* Set by go_clients_tell(). */
 };
 
 /* Who may send a request once the cluster key is required. */

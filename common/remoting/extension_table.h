@@ -137,7 +137,7 @@
         "Returns the replica's registration, with its topics if they are newer. Status `BUSY`: "   \
         "it is catching up. `NOT_FOUND`: the broker group is not meant to be in routes")           \
     OTHER(ROUTE_USERS, 7165, "broker, over its registration",                                      \
-        "body: five bytes for each IPv4 address, with the bits 1 (inner) and 2 (external)",        \
+        "body: IPv4 addresses, each with a byte: 1 inner, 2 external, 4 a container's neighbour",  \
         "One-way, from a nameserver: the routes that Go clients at these addresses get")           \
     SERVED(TOPOLOGY, 7170, HERE, ACL_GET, CLUSTER, NOTHING, REQ_IN_RECORD, process_topology,       \
         "",                                                                                        \

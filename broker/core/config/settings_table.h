@@ -54,7 +54,8 @@
     KEY("trustedProxies", CONFIG_TEXT, "", 0, 0, TRUSTED_PROXIES_HELP) \
     KEY("innerNetworks", CONFIG_TEXT, "", 0, 0,                                                    \
         "IPv4 ranges, separated by semicolons, with the addresses in the client ids of all inner " \
-        "Go consumers. If it is set, all others send their dead letters to externalAddress.")      \
+        "Go consumers. One with another address sends its dead letters to externalAddress, or "    \
+        "else to stableAddress.")                                                                  \
     KEY("floatingAddresses", CONFIG_TEXT, "", 0, 0,                                                \
         "IPv4 addresses that keepalived moves between the hosts: one ADDRESS for all broker "      \
         "groups, or GROUP@ADDRESS for each, separated by semicolons.")                             \

@@ -13,9 +13,9 @@
 struct store_hosts {
     /* The route's externalAddress, or else its stableAddress, as IPv4. Address 0: none. */
     struct host alias;
-    bool has_stable_address;
+    enum { STABLE_NONE, STABLE_SET, STABLE_IS_EXTERNAL } stable; /* The route's stableAddress. */
     struct proxy_list inner_networks;
-    struct map outsiders; /* The addresses that have asked for external routes, oldest first. */
+    struct map route_users; /* The addresses from which Go clients have asked for routes. */
 };
 
 void store_hosts_close(struct store_hosts *hosts);
@@ -23,8 +23,8 @@ void store_hosts_close(struct store_hosts *hosts);
 /* Takes the body of a nameserver's RAFTMQ_ROUTE_USERS. */
 void store_hosts_note(struct store_hosts *hosts, struct slice body);
 
-/* For a Go client. Returns true if it is to get the alias, and then appends the messages with that
- * store host to `out`. */
+/* For a Go client. Returns true if it is to get another store host than the replica's address, and
+ * then appends the messages with that one to `out`. */
 bool store_host_replace(const struct broker *broker, const struct reply_to *to,
                         struct slice messages, struct buf *out);
 

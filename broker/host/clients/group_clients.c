@@ -180,6 +180,10 @@ static void follow_alias(struct group_host *host)
         (void)resolver_result(alias, NULL, &resolved);
         bool found = resolved.count > 0 && resolved.addresses[0].any.sa_family == AF_INET;
         alias.address = found ? ntohl(resolved.addresses[0].v4.sin_addr.s_addr) : 0;
+        // A host often resolves its own public name differently from its clients.
+        bool is_here = alias.address == broker->self->client_host.address ||
+                       host_is_loopback((struct host){.address = alias.address});
+        alias.address = is_here && !host_is_loopback(alias) ? 0 : alias.address;
     }
     struct store_hosts *hosts = &broker->store_hosts;
     if (hosts->alias.address == 0 && alias.address != 0) {
@@ -187,7 +191,9 @@ static void follow_alias(struct group_host *host)
                STATUS_OK);
     }
     hosts->alias = (struct host){.address = alias.address, .port = alias.port};
-    hosts->has_stable_address = aliases.stable.port != 0;
+    hosts->stable = aliases.stable.port == 0                        ? STABLE_NONE
+                    : host_equals(aliases.stable, aliases.external) ? STABLE_IS_EXTERNAL
+                                                                    : STABLE_SET;
 }
 
 void group_clients_tick(struct group_host *host)

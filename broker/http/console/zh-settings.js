@@ -14,7 +14,7 @@ export const SETTINGS = {
   "externalAddress": "NameServer 在 externalListenPort 上返回的路由中，本节点的 HOST[:PORT]",
   "stableAddress": "所有节点前的负载均衡器的 HOST[:PORT]，在路由中代替 Leader 地址",
   "trustedProxies": "可发送 PROXY 头的负载均衡器的 IPv4 地址或网段（10.0.0.0/24），以分号分隔",
-  "innerNetworks": "所有内网 Go 消费者的客户端 ID 中的地址所在的 IPv4 网段，以分号分隔。设置后，其余 Go 消费者将死信发往 externalAddress",
+  "innerNetworks": "所有内网 Go 消费者的客户端 ID 中的地址所在的 IPv4 网段，以分号分隔。地址不在其中的 Go 消费者将死信发往 externalAddress（未设置时为 stableAddress）",
   "floatingAddresses": "由 keepalived 在主机间漂移的 IPv4 地址：所有 Broker 组共用一个 ADDRESS，或每组一个 GROUP@ADDRESS，以分号分隔",
   "floatingMoveDelayMs": "计划内漂移前，浮动地址从路由中摘除的时长。应大于客户端的路由轮询间隔",
   "brokerPermission": "客户端在本节点的权限：6 发送和消费，4 仅消费，2 仅发送",

@@ -37,15 +37,19 @@ class Client(Connection):
 
 class Site(Cluster):
     def __init__(self, **settings):
-        super().__init__(groups=1, settings={"externalAddress": EXTERNAL, **settings})
+        super().__init__(groups=1, nameservers=2, settings={"externalAddress": EXTERNAL, **settings})
         self.external_port = port_run(1)
-        self.nameserver_settings["externalListenPort"] = self.external_port
         self.clients = contextlib.ExitStack()
         self.inner = self.address(1, "broker-a")
 
+    def start_nameserver(self, number):
+        """Only the second has an external port."""
+        self.nameserver_settings["externalListenPort"] = self.external_port if number == 1 else 0
+        super().start_nameserver(number)
+
     def ask(self, source, external, **options):
         """The connection stays open, as a stock client's does."""
-        address = f"127.0.0.1:{self.external_port}" if external else self.namesrv
+        address = f"127.0.0.1:{self.external_port}" if external else self.namesrv.split(";")[0]
         client = self.clients.enter_context(Client(address, source, **options))
         client.invoke(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": "T"})
 
@@ -102,7 +106,8 @@ def test_an_address_that_inner_clients_use_too_proves_nothing(start_site):
         site.ask(source, external=not first)
     site.ask("127.0.0.4", external=True)
     site.wait_external("127.0.0.4")
-    assert site.store_host("127.0.0.2") == site.store_host("127.0.0.3") == site.inner
+    wait_for("both nameservers' reports",
+             lambda: site.store_host("127.0.0.2") == site.store_host("127.0.0.3") == site.inner)
 
 
 def test_the_balancer_of_a_stable_address_must_name_the_client(start_site):
@@ -118,3 +123,7 @@ def test_inner_networks_decide_by_the_client_id(start_site):
     assert site.store_host("127.0.0.2") == site.inner
     assert site.store_host("127.0.0.2", stated="192.168.1.2") == EXTERNAL
     assert site.store_host("127.0.0.2", stated="named-by-hand") == site.inner
+
+
+def test_an_address_that_all_routes_name_needs_no_evidence(start_site):
+    assert start_site(stableAddress=EXTERNAL).store_host("127.0.0.2") == EXTERNAL
