@@ -88,10 +88,12 @@ class Searches:
             self.assertEqual(self.states("T", "ID0"), {
                 "Ahead": "passed", "Behind": "unread", "Tags": "filtered", "Sql": "filtered",
                 "Cast": "unknown"})
-        self.assertRegex(self.details["Ahead"], "skips of that time are not known")
+        self.assertRegex(self.details["Ahead"], self.doubt)
 
 
 class Release(Searches, unittest.TestCase):
+    doubt = "unknown whether it consumed the message"  # That release cannot be asked for a fate.
+
     @classmethod
     def setUpClass(cls):
         cluster = Cluster(nodes=1, groups=2)
@@ -102,6 +104,8 @@ class Release(Searches, unittest.TestCase):
 
 
 class Present(Searches, unittest.TestCase):
+    doubt = "skips of that time are not known"
+
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(nodes=1, groups=2, http=True))

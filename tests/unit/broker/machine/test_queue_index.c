@@ -157,8 +157,11 @@ static void what_is_being_written_stays_as_it_is(void **state)
     driver_batch(&driver, &(struct driver_message){.topic = "gone"}, 5);
     uint64_t gone = driver_apply(&driver).message.position;
     send(0, 20);
+    const struct queue *queue = machine_queue_find(driver.machine, slice_text(TOPIC), 0);
+    const void *written = queue->open;
     struct kv_batch *batch = machine_checkpoint_begin(driver.machine);
     send(0, 200);
+    assert_ptr_not_equal(queue->open, written); // Whether growing would move it is up to realloc().
     entry_put_topic_delete(&driver.entry, slice_text("gone"));
     driver_apply(&driver);
     machine_checkpoint_fill(driver.machine, batch);
