@@ -134,7 +134,11 @@ def test_three_months_of_a_shop(start_cluster):
         Consumer(stage, "rare", "Pay", tags="rare", **PULLS)
         Consumer(stage, "flink", "Pay", **PULLS)
 
-        type_remedy(cluster.cli, finding(cluster, "subscription-unserved", "dropper/Pay"))
+        dropped = finding(cluster, "subscription-unserved", "dropper/Pay")
+        # The other broker groups learn of a subscription later, so there it may be under 1 s old.
+        wait_for("its age in every broker group", lambda: "did just now" not in cluster.cli(
+            "group", "unsubscribe", "dropper", "Pay", "--dry-run", expect=None))
+        type_remedy(cluster.cli, dropped)
         type_remedy(cluster.cli, finding(cluster, "queue-stuck", "flink"), "group create")
         finding(cluster, "unfinished-at-risk", "forgotten/Pay")
         letters = wait_for("the letters' reader", lambda: [
