@@ -101,6 +101,9 @@ class OldHost(unittest.TestCase):
     def test_it_had_joined_and_the_metadata_group_is_skipped(self):
         self.cluster.join_node()
         wait_for("the record at node 4", lambda: self.record_of(4), 60)
+        for node in 1, 2, 3:
+            self.cluster.kill(node)
+        wait_for("its first warning", lambda: "accepts no report" in self.cluster.log(4), 60)
         self.restore((1, 2, 3), "--skip", METADATA_GROUP)
         wait_for("a word to node 4",
                  lambda: "topology.json is of another cluster" in self.cluster.log(4), 60)

@@ -286,6 +286,9 @@ static void on_reported(void *context, const struct command *response)
         snprintf(reports->rejection, sizeof reports->rejection, "%.*s",
                  SLICE_ARGS(response->remark));
         if (stored(steward) != NULL && response_status(response) == STATUS_REFUSED) {
+            if (reports->warned && reports->refusal[0] == '\0') {
+                reports->warn_ms = 0; // The last warning lacked this reason and its remedy.
+            }
             memcpy(reports->refusal, reports->rejection, sizeof reports->refusal);
         }
         return;
@@ -390,7 +393,9 @@ static void send_report(struct steward *steward, struct host to)
 static void warn_of_silence(struct steward *steward, size_t known, uint64_t now)
 {
     struct reports *reports = &steward->reports;
-    const char *why = reports->rejection[0] != '\0' ? reports->rejection : "no replica responds";
+    const char *why = reports->refusal[0] != '\0'     ? reports->refusal
+                      : reports->rejection[0] != '\0' ? reports->rejection
+                                                      : "no replica responds";
     reports->warned = true;
     reports->warn_ms = now + WARN_PERIOD_MS;
     if (known == 0) {
