@@ -37,7 +37,8 @@ class Client(Connection):
 
 class Site(Cluster):
     def __init__(self, **settings):
-        super().__init__(groups=1, nameservers=2, settings={"externalAddress": EXTERNAL, **settings})
+        super().__init__(groups=1, nameservers=2,
+                         settings={"externalAddress": EXTERNAL, **settings})
         self.external_port = port_run(1)
         self.clients = contextlib.ExitStack()
         self.inner = self.address(1, "broker-a")
