@@ -590,6 +590,7 @@ void harness_send(struct harness_pipe *pipe, int32_t code, int32_t opaque, int32
     command_init_request(&command, code, opaque);
     command.flag = flag;
     command.version = pipe->version != 0 ? pipe->version : command.version;
+    command.language = pipe->from_go ? LANGUAGE_GO : command.language;
     command.body = body;
     va_start(args, body);
     for (const char *name; (name = va_arg(args, const char *)) != NULL;) {

@@ -27,6 +27,7 @@ struct harness_pipe {
     unsigned flushes;
     bool closed;                    /* By the broker. */
     int32_t version;                /* That harness_send() claims; 0: raftmq's own. */
+    bool from_go;                   /* It claims to be the Go client. */
     struct credentials credentials; /* harness_send() signs with them; empty: it does not. */
 };
 

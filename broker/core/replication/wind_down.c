@@ -105,7 +105,9 @@ bool wind_down_declines(struct broker *broker, const struct channel *channel,
     bool late = broker->wind_down.phase >= WIND_DOWN_FINISHING && channel->member_id == 0 &&
                 command->code != REQUEST_RAFTMQ_FORWARD_HELLO;
     // Only a send gets a response: the Go client takes any response to a send-back for success.
-    if (late && is_stock_send(channel, command)) {
+    // Go's own sends do better without one. It retries after 3 s, when the node may be back,
+    // whereas a rejection spends its retries at once on a closed port.
+    if (late && is_stock_send(channel, command) && command->language != LANGUAGE_GO) {
         decline(broker, channel, command);
     }
     return late;

@@ -76,6 +76,18 @@ static void of_late_requests_only_a_send_gets_a_response(void **state)
     assert_int_equal(scene->harness->entry_count, entries);
 }
 
+static void a_late_send_of_go_keeps_its_retries(void **state)
+{
+    struct scene *scene = *state;
+    scene->client->from_go = true;
+    send_half(scene->client, "early", "");
+    assert_true(advance(scene, WIND_DOWN_SERVE_MS));
+    send_message(scene->client, 3, "T", "", slice_text("late"));
+    wind_down_end(scene->broker);
+    expect_answer(scene->client, 1, RESPONSE_SERVICE_NOT_AVAILABLE);
+    expect_silence(scene->client);
+}
+
 static void a_client_that_knows_go_away_gets_that(void **state)
 {
     struct scene *scene = *state;
@@ -129,6 +141,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_half_message_is_rejected_only_at_the_close),
         TEST(of_late_requests_only_a_send_gets_a_response),
+        TEST(a_late_send_of_go_keeps_its_retries),
         TEST(a_client_that_knows_go_away_gets_that),
         TEST(go_away_needs_a_successor),
         TEST(a_client_that_has_left_is_skipped),
