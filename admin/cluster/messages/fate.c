@@ -343,6 +343,10 @@ static struct verdict of_copy(const struct fate_facts *facts, const struct store
     if (verdict.fate == FATE_FINISHED && has(trail, "dropsFailures") && !has(trail, "pops")) {
         return say(FATE_UNKNOWN, "the group has no retry queues, so a failure leaves no record");
     }
+    if (verdict.fate == FATE_FINISHED && is_original &&
+        json_array_size(json_object_get(trail, "filters")) == 0) {
+        return say(FATE_UNKNOWN, "the group is past it, but its filter is not known yet");
+    }
     if ((verdict.fate == FATE_FINISHED || verdict.fate == FATE_GIVEN_UP) &&
         time_of(copy) <= facts->deleted_until_ms) {
         return say(FATE_UNKNOWN, "retries or dead letters of that time have been deleted");

@@ -149,6 +149,7 @@ struct subscription {
     struct message_filter *filter; /* NULL: the expression is not valid, */
     struct sql_trouble trouble;    /* for this reason. */
     uint64_t given_before;         /* Messages that the group got before this version. */
+    int64_t asked_version; /* The latest that a consumer was asked for while it was served. */
 };
 
 /* One subscription of a heartbeat. Borrows. */

@@ -25,6 +25,7 @@ struct message_filter {
     size_t holders;
     struct tag_filter tags; /* Lets all through if there is an SQL92 filter. */
     struct sql_filter *sql; /* NULL: by tags. Owned. */
+    bool stands_in;         /* For a subscription that no heartbeat has announced yet. */
     char expression[];      /* Empty if it is longer than FILTER_TEXT_MAX. */
 };
 

@@ -213,6 +213,9 @@ enum status process_pull(struct broker *broker, struct request *request)
     if (status != STATUS_OK) {
         return status;
     }
+    if (pull.filter->stands_in) {
+        subscription_inquiry_ask(broker, request->channel, &pull, header.expression_version);
+    }
     request->channel->consumed_ms = clock_monotonic_ms(broker->ports->clock);
     queue_owner_note(&broker->traffic, header.group,
                      machine_queue_find(broker->machine, header.topic, header.queue_id),

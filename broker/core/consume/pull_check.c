@@ -89,8 +89,12 @@ enum status pull_check_readable(struct request *request, const struct topic *top
 static enum status match_all_tags(struct broker *broker, struct message_filter **filter)
 {
     struct sql_trouble trouble;
-    return message_filter_new(&broker->channels.filters, slice_text("TAG"), slice_text("*"), filter,
-                              &trouble);
+    enum status status = message_filter_new(&broker->channels.filters, slice_text("TAG"),
+                                            slice_text("*"), filter, &trouble);
+    if (status == STATUS_OK) {
+        (*filter)->stands_in = true;
+    }
+    return status;
 }
 
 enum status pull_find_filter(struct broker *broker, struct request *request,

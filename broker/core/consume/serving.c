@@ -84,14 +84,38 @@ static bool is_news(const struct broker *broker, const struct subscription_row *
     return news;
 }
 
+/* Gives `fetch` the filter that the group chose: for a stand-in, the last one that was announced or
+ * recorded. Returns false if there is none. */
+static bool choose_filter(struct broker *broker, const struct subscription_row *row,
+                          const struct message_filter *filter, struct operation_fetch *fetch)
+{
+    if (filter->stands_in) {
+        const struct client_group *members =
+            channels_group(&broker->channels, MEMBER_CONSUMER, fetch->group);
+        const struct subscription *announced =
+            members == NULL ? NULL : client_group_subscription(members, fetch->topic);
+        filter = announced == NULL ? NULL : announced->filter;
+    }
+    if (filter != NULL) {
+        fetch->sql = filter->sql != NULL;
+        fetch->expression = slice_text(filter->expression);
+    } else if (row != NULL && row->trail.filter_count > 0) {
+        fetch->sql = row->trail.filters[0].sql;
+        fetch->expression = slice_text(row->trail.filters[0].expression);
+    } else {
+        return false;
+    }
+    return true;
+}
+
 void serving_note_fetch(struct broker *broker, struct slice group, const struct queue *queue,
                         const struct message_filter *filter, int64_t start)
 {
     struct slice topic = queue->topic->node.key;
     const struct subscription_row *row = trail_row_find(broker->machine, group, topic);
-    struct operation_fetch fetch = {
-        group, topic, queue->id, start, filter->sql != NULL, slice_text(filter->expression)};
-    if ((trail_has_filter(row, fetch.sql, fetch.expression) &&
+    struct operation_fetch fetch = {group, topic, queue->id, .start = start};
+    if (!choose_filter(broker, row, filter, &fetch) ||
+        (trail_has_filter(row, fetch.sql, fetch.expression) &&
          (start < 0 || start == trail_reached(row, queue->id))) ||
         !machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS) || group_is_system(group) ||
         machine_gate(broker->machine) != STATUS_OK) {

@@ -3,6 +3,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/running_info_call.h"
+#include "broker/core/consume/serving.h"
 #include "broker/core/stats/delivered.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
@@ -91,6 +92,13 @@ static void learn(struct broker *broker, const struct inquiry *inquiry, struct s
         client_group_subscribe_one(&broker->channels, members, &offer);
         body_close(&body);
     }
+    // The next pull may be far off, and until then the trail would have the former filter.
+    struct slice topic = name_slice(&inquiry->topic);
+    const struct subscription *known = client_group_subscription(members, topic);
+    const struct queue *any = machine_queue_find(broker->machine, topic, 0);
+    if (known != NULL && known->filter != NULL && any != NULL) {
+        serving_note_fetch(broker, name_slice(&members->name), any, known->filter, -1);
+    }
 }
 
 static void on_answered(struct broker *broker, void *context, enum status status,
@@ -166,6 +174,21 @@ bool subscription_inquiry_hold(struct broker *broker, struct channel *channel,
     list_append(&inquiry->pulls, &held->link);
     broker->consume->inquiries.held++;
     return true;
+}
+
+void subscription_inquiry_ask(struct broker *broker, struct channel *channel,
+                              const struct pull *pull, int64_t version)
+{
+    const struct client_group *members =
+        channels_group(&broker->channels, MEMBER_CONSUMER, name_slice(&pull->group));
+    struct subscription *known =
+        members == NULL ? NULL : client_group_subscription(members, name_slice(&pull->topic));
+    // The other half of the inquiries is for pulls that cannot be served without one.
+    if (known != NULL && known->asked_version < version &&
+        broker->consume->inquiries.count < INQUIRIES_MAX / 2 &&
+        find_or_begin(broker, channel, pull) != NULL) {
+        known->asked_version = version;
+    }
 }
 
 void subscription_inquiries_tick(struct broker *broker, uint64_t now_ms)

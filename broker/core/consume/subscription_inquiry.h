@@ -32,6 +32,11 @@ static inline void subscription_inquiries_init(struct subscription_inquiries *in
 bool subscription_inquiry_hold(struct broker *broker, struct channel *channel,
                                const struct pull *pull, int64_t version, enum status rejection);
 
+/* Asks without holding the pull, which is served unfiltered, so that the group's trail learns the
+ * filter. Asks at most once for each version, and not if the consumer group has no member here. */
+void subscription_inquiry_ask(struct broker *broker, struct channel *channel,
+                              const struct pull *pull, int64_t version);
+
 void subscription_inquiries_tick(struct broker *broker, uint64_t now_ms);
 
 #endif

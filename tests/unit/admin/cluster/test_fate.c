@@ -79,6 +79,9 @@ static const struct fate_case {
     {"a changed filter", FATE_UNKNOWN,
      .copies = {{"", PASSED, FILTERS(TAGS("A", 0) "," TAGS("B", 100))}}},
     {"a long filter", FATE_UNKNOWN, .copies = {{"", PASSED, FILTERS(TAGS("", 0))}}},
+    {"no filter yet", FATE_UNKNOWN, .copies = {{"", PASSED, FILTERS("")}}},
+    {"a popped retry", FATE_FINISHED,
+     .copies = {{"", PASSED}, {RETRY(1, 200), PASSED, FILTERS("")}}},
     {"broadcast", FATE_UNKNOWN, .copies = {{"", PASSED, "'untracked':true"}}},
     {"no subscription", FATE_UNKNOWN, .copies = {{"", "'offset':-1", "'subscribes':false"}}},
     {"deleted", FATE_DELETED, .copies = {{"'deleted':true", "'offset':5"}}},
@@ -159,7 +162,8 @@ static void each_case_has_its_fate_and_remedy(void **state)
             const struct copy_text *text = &at->copies[i];
             copies[i] = (struct stored_copy){
                 object(kept, "'offset':5,'tag':'A','storeTime':100", text->message),
-                object(kept, "'subscribes':true", text->trail == NULL ? "" : text->trail),
+                object(kept, "'subscribes':true," FILTERS(TAGS("*", 0)),
+                       text->trail == NULL ? "" : text->trail),
                 object(kept, "'id':0", text->queue)};
         }
         facts.original = copies[0];

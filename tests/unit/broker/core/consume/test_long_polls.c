@@ -259,6 +259,11 @@ static void a_change_from_sql_to_tags_needs_no_heartbeat(void **state)
     (void)state;
     heartbeat("CLUSTERING", "SQL92", "a > 1");
     pull(BY_HEARTBEAT, "TAG", "2");
+    if (kind == &pulls[0]) { // An LMQ has no trail that would need the filter.
+        struct command inquiry;
+        assert_true(harness_receive(client, &inquiry));
+        assert_int_equal(inquiry.code, REQUEST_GET_CONSUMER_RUNNING_INFO);
+    }
     response(RESPONSE_SUCCESS);
 }
 

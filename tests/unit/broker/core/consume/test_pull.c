@@ -302,6 +302,8 @@ static void a_consumer_that_is_ahead_of_its_heartbeat_misses_no_tag(void **state
 
     pull_as_newer(pipe, 3, "TAG");
     assert_true(harness_receive(pipe, &response));
+    assert_int_equal(response.code, 307); // The pull does not wait for the response to this.
+    assert_true(harness_receive(pipe, &response));
     assert_int_equal(response.code, 0);
     harness_message(response.body, &message);
     assert_true(slice_equals_text(message.body, "of a new tag"));

@@ -191,6 +191,79 @@ TEST(a_trail_has_the_last_filters_and_says_when_it_forgot_one)
     assert_int_equal(trail()->filters[0].until_ms, 0);
 }
 
+#define SUBSCRIPTION(tags, version)                                                                \
+    "[{\"topic\":\"T\",\"subString\":\"" tags "\",\"subVersion\":" #version "}]"
+
+static void announce_tag_a(void)
+{
+    harness_send(scene.client, REQUEST_HEART_BEAT, 1, 0,
+                 slice_text("{\"clientID\":\"c\",\"consumerDataSet\":[{\"groupName\":\"G\","
+                            "\"subscriptionDataSet\":" SUBSCRIPTION("A", 1) "}]}"),
+                 NULL);
+    scene_advance(PAUSE_MS);
+    while (harness_receive(scene.client, &(struct command){0})) {
+    }
+}
+
+/* The pull names version 2 of a subscription, and does not bring it. Returns the opaque of the
+ * broker's request for it, or -1. */
+static int32_t pull_unannounced(const char *offset)
+{
+    int32_t asked = -1;
+    int32_t code = -1;
+    harness_send(scene.client, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
+                 "T", "queueId", "0", "queueOffset", offset, "maxMsgNums", "32", "sysFlag", "0",
+                 "subVersion", "2", "expressionType", "TAG", NULL);
+    scene_advance(PAUSE_MS / 10);
+    for (struct command command; harness_receive(scene.client, &command);) {
+        if (command_is_response(&command)) {
+            code = command.code;
+        } else if (command.code == REQUEST_GET_CONSUMER_RUNNING_INFO) {
+            asked = command.opaque;
+        }
+    }
+    assert_int_equal(code, RESPONSE_SUCCESS);
+    return asked;
+}
+
+TEST(a_pull_ahead_of_its_heartbeat_records_only_filters_that_the_group_chose)
+{
+    fill("T", 4);
+    announce_tag_a();
+    int32_t asked = pull_unannounced("1");
+    assert_int_equal(trail()->filter_count, 1);
+    assert_string_equal(trail()->filters[0].expression, "A");
+    expect_gaps("b...");
+    harness_send(scene.client, 0, asked, COMMAND_FLAG_RESPONSE,
+                 slice_text("{\"subscriptionSet\":" SUBSCRIPTION("B", 2) "}"), NULL);
+    scene_advance(PAUSE_MS);
+    assert_int_equal(trail()->filter_count, 2);
+    assert_string_equal(trail()->filters[0].expression, "B");
+}
+
+TEST(a_consumer_that_does_not_tell_its_tags_is_asked_once)
+{
+    fill("T", 4);
+    announce_tag_a();
+    harness_send(scene.client, RESPONSE_SYSTEM_ERROR, pull_unannounced("0"), COMMAND_FLAG_RESPONSE,
+                 NO_BODY, NULL);
+    assert_int_equal(pull_unannounced("0"), -1);
+}
+
+TEST(a_pull_that_has_changed_nodes_keeps_the_recorded_filter)
+{
+    fill("T", 6);
+    scene.leader->settings.floating.count = 1;
+    pull_unannounced("1");
+    assert_null(trail_row_find(scene.leader->machine, slice_text("G"), slice_text("T")));
+    pull("1", "A");
+    pull_unannounced("4");
+    scene.leader->settings.floating.count = 0;
+    assert_int_equal(trail()->filter_count, 1);
+    assert_string_equal(trail()->filters[0].expression, "A");
+    expect_gaps("b???..");
+}
+
 static uint64_t unresolved(void)
 {
     return unresolved_letters(scene.leader->machine, scene_queue("%DLQ%G")->topic);
@@ -242,6 +315,9 @@ int main(void)
         CASE(a_skip_and_a_reset_give_up_popped_messages),
         CASE(the_oldest_skips_become_unknown_and_never_finished),
         CASE(a_trail_has_the_last_filters_and_says_when_it_forgot_one),
+        CASE(a_pull_ahead_of_its_heartbeat_records_only_filters_that_the_group_chose),
+        CASE(a_consumer_that_does_not_tell_its_tags_is_asked_once),
+        CASE(a_pull_that_has_changed_nodes_keeps_the_recorded_filter),
         CASE(a_discarded_letter_is_resolved_and_the_mark_follows),
         CASE(the_bound_opens_no_discarded_letter_again),
     };
