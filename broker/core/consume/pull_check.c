@@ -4,6 +4,7 @@
 #include "broker/core/channel/wait_list.h"
 #include "broker/core/config/settings_addresses.h"
 #include "broker/core/consume/pulls.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
@@ -97,6 +98,14 @@ static enum status match_all_tags(struct broker *broker, struct message_filter *
     return status;
 }
 
+/* Go's pulls say TAG whatever their filter is, and no client checks an SQL92 expression itself. */
+static bool last_filtered_by_sql(const struct broker *broker, const struct pull_header *header)
+{
+    const struct subscription_row *row =
+        trail_row_find(broker->machine, header->group, header->topic);
+    return row != NULL && row->trail.filter_count > 0 && row->trail.filters[0].sql;
+}
+
 enum status pull_find_filter(struct broker *broker, struct request *request,
                              const struct pull_header *header, const struct group_spec *group,
                              struct message_filter **filter)
@@ -114,7 +123,7 @@ enum status pull_find_filter(struct broker *broker, struct request *request,
     // this node up to 30 s before its next heartbeat.
     // A floating address can do the same.
     if (members == NULL && clients_change_nodes(broker->settings, broker->group) &&
-        group->consume_broadcast_enable && by_tags) {
+        group->consume_broadcast_enable && by_tags && !last_filtered_by_sql(broker, header)) {
         return match_all_tags(broker, filter);
     }
     if (members == NULL) {

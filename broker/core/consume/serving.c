@@ -108,6 +108,23 @@ static bool choose_filter(struct broker *broker, const struct subscription_row *
     return true;
 }
 
+static bool may_record(const struct broker *broker, struct slice group)
+{
+    return machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS) && !group_is_system(group) &&
+           machine_gate(broker->machine) == STATUS_OK;
+}
+
+static void propose_fetch(struct broker *broker, const struct operation_fetch *fetch)
+{
+    struct buf *entry;
+    size_t size =
+        OPERATION_SIZE_ABOUT + fetch->group.size + fetch->topic.size + fetch->expression.size;
+    if (proposer_begin(&broker->proposer, size, &entry) == STATUS_OK) { // Otherwise a later one.
+        entry_put_fetch(entry, fetch);
+        proposer_add(&broker->proposer, &(struct waiter){.rides = true});
+    }
+}
+
 void serving_note_fetch(struct broker *broker, struct slice group, const struct queue *queue,
                         const struct message_filter *filter, int64_t start)
 {
@@ -117,21 +134,52 @@ void serving_note_fetch(struct broker *broker, struct slice group, const struct 
     if (!choose_filter(broker, row, filter, &fetch) ||
         (trail_has_filter(row, fetch.sql, fetch.expression) &&
          (start < 0 || start == trail_reached(row, queue->id))) ||
-        !machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS) || group_is_system(group) ||
-        machine_gate(broker->machine) != STATUS_OK) {
+        !may_record(broker, group)) {
         return;
     }
     const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
-    struct buf *entry;
     if ((members == NULL || members->message_model != MODEL_BROADCASTING) &&
         (take_turn(broker, &traffic_progress(&broker->traffic, group, queue)->fetch_proposed_ms) ||
-         is_news(broker, row, &fetch)) &&
-        proposer_begin(&broker->proposer,
-                       OPERATION_SIZE_ABOUT + group.size + topic.size + fetch.expression.size,
-                       &entry) == STATUS_OK) {
-        entry_put_fetch(entry, &fetch);
-        proposer_add(&broker->proposer, &(struct waiter){.rides = true});
+         is_news(broker, row, &fetch))) {
+        propose_fetch(broker, &fetch);
     }
+}
+
+/* Whether the trail has had these tags within the pause. An unknown filter counts for any. */
+static bool is_recent(const struct broker *broker, const struct trail *trail, struct slice tags)
+{
+    bool recent = broker_now_ms(broker) < trail->forgotten_ms + PAUSE_MS;
+    for (uint32_t i = 0; !recent && i < trail->filter_count; i++) {
+        const struct used_filter *used = &trail->filters[i];
+        recent = (used->expression[0] == '\0' || slice_equals_text(tags, used->expression)) &&
+                 (i == 0 || broker_now_ms(broker) < used->until_ms + PAUSE_MS);
+    }
+    return recent;
+}
+
+void serving_note_offer(struct broker *broker, const struct client_group *members,
+                        const struct subscription_offer *offer)
+{
+    struct slice group = name_slice(&members->name);
+    struct slice tags = offer->expression;
+    const struct subscription *known = client_group_subscription(members, offer->topic);
+    if (members->consume_type != CONSUME_PASSIVELY || members->message_model != MODEL_CLUSTERING ||
+        !expression_is_tags(offer->expression_type) || tags.size == 0 || known == NULL ||
+        known->filter == NULL || slice_equals(tags, buf_slice(&known->expression)) ||
+        machine_topic_find(broker->machine, offer->topic) == NULL || !may_record(broker, group)) {
+        return;
+    }
+    const struct subscription_row *row = trail_row_find(broker->machine, group, offer->topic);
+    if (row == NULL ? !trails_have_room(broker->machine) : is_recent(broker, &row->trail, tags)) {
+        return;
+    }
+    struct operation_fetch fetch = {group, offer->topic, .start = -1};
+    fetch.expression = tags.size <= FILTER_TEXT_MAX ? tags : slice_text("");
+    propose_fetch(broker, &fetch);
+    // The group's filter stays the present one.
+    fetch.sql = known->filter->sql != NULL;
+    fetch.expression = slice_text(known->filter->expression);
+    propose_fetch(broker, &fetch);
 }
 
 void serving_sign(struct broker *broker, const struct request *request, bool overtakes,

@@ -17,6 +17,11 @@ void serving_note_pull(struct broker *broker, const struct pull *pull, int64_t o
 void serving_note_fetch(struct broker *broker, struct slice group, const struct queue *queue,
                         const struct message_filter *filter, int64_t start);
 
+/* A member's heartbeat has made this offer. A push consumer drops what its own tags exclude, so the
+ * trail gets them if they are not the group's. May propose operations. */
+void serving_note_offer(struct broker *broker, const struct client_group *members,
+                        const struct subscription_offer *offer);
+
 /* Says that the request's user is the author of the operation that the caller adds next to `entry`,
  * which is from proposer_begin(). `overtakes` is as in struct operation_sign. */
 void serving_sign(struct broker *broker, const struct request *request, bool overtakes,

@@ -150,6 +150,9 @@ static bool join_consumer(struct broker *broker, struct channel *channel,
             spec->notify_changes) {
             consumer_notices_subscriptions(broker, group);
         }
+        for (size_t i = 0; i < data->subscription_count; i++) {
+            serving_note_offer(broker, group, &offers[i]);
+        }
         free(offers);
     }
     MAP_FOREACH(node, &group->subscriptions)

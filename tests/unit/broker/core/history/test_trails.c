@@ -194,13 +194,15 @@ TEST(a_trail_has_the_last_filters_and_says_when_it_forgot_one)
 #define SUBSCRIPTION(tags, version)                                                                \
     "[{\"topic\":\"T\",\"subString\":\"" tags "\",\"subVersion\":" #version "}]"
 
-static void announce_tag_a(void)
+static void announce(const char *subscriptions, uint64_t then_ms)
 {
-    harness_send(scene.client, REQUEST_HEART_BEAT, 1, 0,
-                 slice_text("{\"clientID\":\"c\",\"consumerDataSet\":[{\"groupName\":\"G\","
-                            "\"subscriptionDataSet\":" SUBSCRIPTION("A", 1) "}]}"),
-                 NULL);
-    scene_advance(PAUSE_MS);
+    char body[256];
+    (void)snprintf(body, sizeof body,
+                   "{\"clientID\":\"c\",\"consumerDataSet\":[{\"groupName\":\"G\","
+                   "\"consumeType\":\"CONSUME_PASSIVELY\",\"subscriptionDataSet\":%s}]}",
+                   subscriptions);
+    harness_send(scene.client, REQUEST_HEART_BEAT, 1, 0, slice_text(body), NULL);
+    scene_advance(then_ms);
     while (harness_receive(scene.client, &(struct command){0})) {
     }
 }
@@ -229,7 +231,7 @@ static int32_t pull_unannounced(const char *offset)
 TEST(a_pull_ahead_of_its_heartbeat_records_only_filters_that_the_group_chose)
 {
     fill("T", 4);
-    announce_tag_a();
+    announce(SUBSCRIPTION("A", 1), PAUSE_MS);
     int32_t asked = pull_unannounced("1");
     assert_int_equal(trail()->filter_count, 1);
     assert_string_equal(trail()->filters[0].expression, "A");
@@ -244,7 +246,7 @@ TEST(a_pull_ahead_of_its_heartbeat_records_only_filters_that_the_group_chose)
 TEST(a_consumer_that_does_not_tell_its_tags_is_asked_once)
 {
     fill("T", 4);
-    announce_tag_a();
+    announce(SUBSCRIPTION("A", 1), PAUSE_MS);
     harness_send(scene.client, RESPONSE_SYSTEM_ERROR, pull_unannounced("0"), COMMAND_FLAG_RESPONSE,
                  NO_BODY, NULL);
     assert_int_equal(pull_unannounced("0"), -1);
@@ -262,6 +264,53 @@ TEST(a_pull_that_has_changed_nodes_keeps_the_recorded_filter)
     assert_int_equal(trail()->filter_count, 1);
     assert_string_equal(trail()->filters[0].expression, "A");
     expect_gaps("b???..");
+}
+
+TEST(a_pull_that_has_changed_nodes_waits_for_its_heartbeat_if_the_group_filters_by_sql)
+{
+    fill("T", 2);
+    harness_send(scene.client, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
+                 "T", "queueId", "0", "queueOffset", "0", "maxMsgNums", "32", "sysFlag", "4",
+                 "subscription", "a IS NULL", "expressionType", "SQL92", NULL);
+    scene_response(RESPONSE_SUCCESS);
+    scene_advance(PAUSE_MS);
+    scene.leader->settings.floating.count = 1;
+    harness_send(scene.client, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
+                 "T", "queueId", "0", "queueOffset", "1", "maxMsgNums", "32", "sysFlag", "0",
+                 "expressionType", "TAG", NULL);
+    scene_response(RESPONSE_SUBSCRIPTION_NOT_EXIST);
+    scene.leader->settings.floating.count = 0;
+}
+
+TEST(the_tags_of_a_member_that_was_not_replaced_yet_stay_in_use)
+{
+    fill("T", 2);
+    announce(SUBSCRIPTION("A||B", 2), PAUSE_MS);
+    announce(SUBSCRIPTION("A", 1), PAUSE_MS / 10);
+    assert_int_equal(trail()->filter_count, 2);
+    assert_string_equal(trail()->filters[0].expression, "A||B");
+    assert_string_equal(trail()->filters[1].expression, "A");
+    uint64_t until_ms = trail()->filters[1].until_ms;
+    announce(SUBSCRIPTION("A", 1), PAUSE_MS);
+    assert_int_equal(trail()->filters[1].until_ms, until_ms);
+    announce(SUBSCRIPTION("A||B", 1), PAUSE_MS);
+    assert_int_equal(trail()->filters[1].until_ms, until_ms);
+    announce(SUBSCRIPTION("A", 1), PAUSE_MS);
+    assert_string_equal(trail()->filters[0].expression, "A||B");
+    assert_true(trail()->filters[1].until_ms >= until_ms + 2 * (uint64_t)PAUSE_MS);
+}
+
+TEST(heartbeats_with_ever_new_tags_do_not_fill_the_log)
+{
+    fill("T", 2);
+    announce(SUBSCRIPTION("A", 2), PAUSE_MS);
+    for (int i = 0; i < 2 * FILTERS_MAX; i++) {
+        char subscriptions[64];
+        (void)snprintf(subscriptions, sizeof subscriptions, SUBSCRIPTION("t%d", 1), i);
+        announce(subscriptions, PAUSE_MS / 30);
+    }
+    assert_true(trail()->forgotten_ms > 0);
+    assert_string_equal(trail()->filters[1].expression, "t3");
 }
 
 static uint64_t unresolved(void)
@@ -318,6 +367,9 @@ int main(void)
         CASE(a_pull_ahead_of_its_heartbeat_records_only_filters_that_the_group_chose),
         CASE(a_consumer_that_does_not_tell_its_tags_is_asked_once),
         CASE(a_pull_that_has_changed_nodes_keeps_the_recorded_filter),
+        CASE(a_pull_that_has_changed_nodes_waits_for_its_heartbeat_if_the_group_filters_by_sql),
+        CASE(the_tags_of_a_member_that_was_not_replaced_yet_stay_in_use),
+        CASE(heartbeats_with_ever_new_tags_do_not_fill_the_log),
         CASE(a_discarded_letter_is_resolved_and_the_mark_follows),
         CASE(the_bound_opens_no_discarded_letter_again),
     };
