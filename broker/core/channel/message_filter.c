@@ -45,6 +45,29 @@ static enum status compile(struct message_filter *filter, struct slice type,
     return status;
 }
 
+/* Gives the same tags the same text, which is never longer than the consumer's own. */
+static void respell(struct message_filter *filter)
+{
+    const struct tag_filter *tags = &filter->tags;
+    char *end = filter->expression;
+    for (uint32_t i = 0; i < tags->count; i++) {
+        if (memchr(tags->tags[i].data, '|', tags->tags[i].size) != NULL) {
+            return; // Without its spaces, it could be split elsewhere.
+        }
+    }
+    // Stock clients take a star with anything around it for a tag, and drop every message.
+    bool odd_star = strchr(end, '*') != NULL && end[1] != '\0';
+    for (uint32_t i = 0; i < tags->count; i++) {
+        end = mempcpy(end, "||", i == 0 ? 0 : 2);
+        end = mempcpy(end, tags->tags[i].data, tags->tags[i].size);
+    }
+    end = mempcpy(end, "*", tags->all ? 1 : 0);
+    *end = '\0';
+    if (odd_star && strcmp(filter->expression, "*") == 0) {
+        filter->expression[0] = '\0';
+    }
+}
+
 enum status message_filter_new(struct message_filters *filters, struct slice type,
                                struct slice expression, struct message_filter **filter,
                                struct sql_trouble *trouble)
@@ -60,6 +83,8 @@ enum status message_filter_new(struct message_filters *filters, struct slice typ
     if (status != STATUS_OK) {
         message_filter_release(made);
         *filter = NULL;
+    } else if (made->sql == NULL && size > 0) {
+        respell(made);
     }
     return status;
 }

@@ -26,7 +26,8 @@ struct message_filter {
     struct tag_filter tags; /* Lets all through if there is an SQL92 filter. */
     struct sql_filter *sql; /* NULL: by tags. Owned. */
     bool stands_in;         /* For a subscription that no heartbeat has announced yet. */
-    char expression[];      /* Empty if it is longer than FILTER_TEXT_MAX. */
+    /* For the trail, with tags in one order. Empty if it is unclear or over FILTER_TEXT_MAX. */
+    char expression[];
 };
 
 /* Is an expression of this type about tags? So it is if there is none. */

@@ -5,6 +5,7 @@
 #include "broker/core/config/settings_addresses.h"
 #include "broker/core/consume/pulls.h"
 #include "broker/machine/consumers/subscriptions.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/min_max.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/names.h"
@@ -98,12 +99,15 @@ static enum status match_all_tags(struct broker *broker, struct message_filter *
     return status;
 }
 
-/* Go's pulls say TAG whatever their filter is, and no client checks an SQL92 expression itself. */
-static bool last_filtered_by_sql(const struct broker *broker, const struct pull_header *header)
+/* Go's pulls say TAG even with an SQL92 filter, so only the group's trail can tell. */
+static bool may_hide_sql(const struct broker *broker, const struct request *request,
+                         const struct pull_header *header)
 {
     const struct subscription_row *row =
         trail_row_find(broker->machine, header->group, header->topic);
-    return row != NULL && row->trail.filter_count > 0 && row->trail.filters[0].sql;
+    return request->command->language == LANGUAGE_GO &&
+           machine_has(broker->machine, CAPABILITY_SUBSCRIPTIONS) &&
+           (row == NULL || row->trail.filter_count == 0 || row->trail.filters[0].sql);
 }
 
 enum status pull_find_filter(struct broker *broker, struct request *request,
@@ -123,7 +127,7 @@ enum status pull_find_filter(struct broker *broker, struct request *request,
     // this node up to 30 s before its next heartbeat.
     // A floating address can do the same.
     if (members == NULL && clients_change_nodes(broker->settings, broker->group) &&
-        group->consume_broadcast_enable && by_tags && !last_filtered_by_sql(broker, header)) {
+        group->consume_broadcast_enable && by_tags && !may_hide_sql(broker, request, header)) {
         return match_all_tags(broker, filter);
     }
     if (members == NULL) {

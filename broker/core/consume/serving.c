@@ -69,19 +69,21 @@ void serving_note(struct broker *broker, struct slice group, struct slice topic)
     (void)note(broker, group, topic);
 }
 
-/* A filter that the trail lacks may be gone after the pause. A full trail ends this exception. */
+/* Whether the trail has not had this filter within the pause. An unknown one counts for any. */
 static bool is_news(const struct broker *broker, const struct subscription_row *row,
                     const struct operation_fetch *fetch)
 {
     if (row == NULL) {
         return trails_have_room(broker->machine) && group_name_valid(fetch->group);
     }
-    bool news = row->trail.filter_count < FILTERS_MAX;
-    for (uint32_t i = 0; news && i < row->trail.filter_count; i++) {
-        const char *known = row->trail.filters[i].expression;
-        news = known[0] != '\0' && !slice_equals_text(fetch->expression, known);
+    bool recent = broker_now_ms(broker) < row->trail.forgotten_ms + PAUSE_MS;
+    for (uint32_t i = 0; !recent && i < row->trail.filter_count; i++) {
+        const struct used_filter *used = &row->trail.filters[i];
+        recent = (i == 0 || broker_now_ms(broker) < used->until_ms + PAUSE_MS) &&
+                 (used->expression[0] == '\0' ||
+                  slice_equals_text(fetch->expression, used->expression));
     }
-    return news;
+    return !recent;
 }
 
 /* Gives `fetch` the filter that the group chose: for a stand-in, the last one that was announced or
@@ -145,41 +147,31 @@ void serving_note_fetch(struct broker *broker, struct slice group, const struct 
     }
 }
 
-/* Whether the trail has had these tags within the pause. An unknown filter counts for any. */
-static bool is_recent(const struct broker *broker, const struct trail *trail, struct slice tags)
-{
-    bool recent = broker_now_ms(broker) < trail->forgotten_ms + PAUSE_MS;
-    for (uint32_t i = 0; !recent && i < trail->filter_count; i++) {
-        const struct used_filter *used = &trail->filters[i];
-        recent = (used->expression[0] == '\0' || slice_equals_text(tags, used->expression)) &&
-                 (i == 0 || broker_now_ms(broker) < used->until_ms + PAUSE_MS);
-    }
-    return recent;
-}
-
 void serving_note_offer(struct broker *broker, const struct client_group *members,
                         const struct subscription_offer *offer)
 {
     struct slice group = name_slice(&members->name);
-    struct slice tags = offer->expression;
     const struct subscription *known = client_group_subscription(members, offer->topic);
+    struct message_filter *own;
     if (members->consume_type != CONSUME_PASSIVELY || members->message_model != MODEL_CLUSTERING ||
-        !expression_is_tags(offer->expression_type) || tags.size == 0 || known == NULL ||
-        known->filter == NULL || slice_equals(tags, buf_slice(&known->expression)) ||
-        machine_topic_find(broker->machine, offer->topic) == NULL || !may_record(broker, group)) {
+        !expression_is_tags(offer->expression_type) || known == NULL || known->filter == NULL ||
+        slice_equals(offer->expression, buf_slice(&known->expression)) ||
+        machine_topic_find(broker->machine, offer->topic) == NULL || !may_record(broker, group) ||
+        message_filter_new(&broker->channels.filters, offer->expression_type, offer->expression,
+                           &own, &(struct sql_trouble){{0}}) != STATUS_OK) {
         return;
     }
-    const struct subscription_row *row = trail_row_find(broker->machine, group, offer->topic);
-    if (row == NULL ? !trails_have_room(broker->machine) : is_recent(broker, &row->trail, tags)) {
-        return;
+    struct operation_fetch fetch = {group, offer->topic, .start = -1,
+                                    .expression = slice_text(own->expression)};
+    if (!slice_equals_text(fetch.expression, known->filter->expression) &&
+        is_news(broker, trail_row_find(broker->machine, group, offer->topic), &fetch)) {
+        propose_fetch(broker, &fetch);
+        // The group's filter stays the present one.
+        fetch.sql = known->filter->sql != NULL;
+        fetch.expression = slice_text(known->filter->expression);
+        propose_fetch(broker, &fetch);
     }
-    struct operation_fetch fetch = {group, offer->topic, .start = -1};
-    fetch.expression = tags.size <= FILTER_TEXT_MAX ? tags : slice_text("");
-    propose_fetch(broker, &fetch);
-    // The group's filter stays the present one.
-    fetch.sql = known->filter->sql != NULL;
-    fetch.expression = slice_text(known->filter->expression);
-    propose_fetch(broker, &fetch);
+    message_filter_release(own);
 }
 
 void serving_sign(struct broker *broker, const struct request *request, bool overtakes,

@@ -266,22 +266,6 @@ TEST(a_pull_that_has_changed_nodes_keeps_the_recorded_filter)
     expect_gaps("b???..");
 }
 
-TEST(a_pull_that_has_changed_nodes_waits_for_its_heartbeat_if_the_group_filters_by_sql)
-{
-    fill("T", 2);
-    harness_send(scene.client, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
-                 "T", "queueId", "0", "queueOffset", "0", "maxMsgNums", "32", "sysFlag", "4",
-                 "subscription", "a IS NULL", "expressionType", "SQL92", NULL);
-    scene_response(RESPONSE_SUCCESS);
-    scene_advance(PAUSE_MS);
-    scene.leader->settings.floating.count = 1;
-    harness_send(scene.client, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
-                 "T", "queueId", "0", "queueOffset", "1", "maxMsgNums", "32", "sysFlag", "0",
-                 "expressionType", "TAG", NULL);
-    scene_response(RESPONSE_SUBSCRIPTION_NOT_EXIST);
-    scene.leader->settings.floating.count = 0;
-}
-
 TEST(the_tags_of_a_member_that_was_not_replaced_yet_stay_in_use)
 {
     fill("T", 2);
@@ -298,6 +282,74 @@ TEST(the_tags_of_a_member_that_was_not_replaced_yet_stay_in_use)
     announce(SUBSCRIPTION("A", 1), PAUSE_MS);
     assert_string_equal(trail()->filters[0].expression, "A||B");
     assert_true(trail()->filters[1].until_ms >= until_ms + 2 * (uint64_t)PAUSE_MS);
+}
+
+TEST(the_same_tags_in_another_spelling_are_the_same_filter)
+{
+    fill("T", 2);
+    announce(SUBSCRIPTION("C||A||B", 2), PAUSE_MS);
+    pull("0", " B ||C||A");
+    announce(SUBSCRIPTION("A || C || B", 1), PAUSE_MS);
+    pull("0", "C||B||A||");
+    assert_int_equal(trail()->filter_count, 1);
+    assert_string_equal(trail()->filters[0].expression, "A||B||C");
+    pull("0", "A| ||Bxy");
+    assert_string_equal(trail()->filters[0].expression, "A| ||Bxy");
+}
+
+TEST(a_star_that_clients_take_for_a_tag_is_an_unknown_filter)
+{
+    fill("T", 2);
+    pull("0", " * ");
+    assert_string_equal(trail()->filters[0].expression, "");
+    pull("0", " ");
+    assert_string_equal(trail()->filters[0].expression, "*");
+}
+
+static void pull_now(const char *tags)
+{
+    harness_send(scene.client, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
+                 "T", "queueId", "0", "queueOffset", "0", "maxMsgNums", "32", "sysFlag", "4",
+                 "subscription", tags, NULL);
+    scene_advance(PAUSE_MS / 30);
+    assert_true(harness_receive(scene.client, &(struct command){0}));
+}
+
+TEST(busy_filters_do_not_keep_a_rare_one_out_of_the_trail)
+{
+    fill("T", 2);
+    pull("0", "A");
+    pull("0", "B");
+    pull("0", "C");
+    pull_now("B");
+    pull_now("A");
+    assert_string_equal(trail()->filters[0].expression, "A");
+}
+
+static void pull_from_go(int32_t code)
+{
+    scene.client->from_go = true;
+    harness_send(scene.client, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
+                 "T", "queueId", "0", "queueOffset", "1", "maxMsgNums", "32", "sysFlag", "0",
+                 "expressionType", "TAG", NULL);
+    scene.client->from_go = false;
+    scene_response(code);
+}
+
+TEST(go_is_served_without_a_heartbeat_only_if_its_group_filters_by_tags)
+{
+    fill("T", 2);
+    scene.leader->settings.floating.count = 1;
+    pull_from_go(RESPONSE_SUBSCRIPTION_NOT_EXIST);
+    harness_send(scene.client, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
+                 "T", "queueId", "0", "queueOffset", "0", "maxMsgNums", "32", "sysFlag", "4",
+                 "subscription", "a IS NULL", "expressionType", "SQL92", NULL);
+    scene_response(RESPONSE_SUCCESS);
+    scene_advance(PAUSE_MS);
+    pull_from_go(RESPONSE_SUBSCRIPTION_NOT_EXIST);
+    pull("0", "A");
+    pull_from_go(RESPONSE_SUCCESS);
+    scene.leader->settings.floating.count = 0;
 }
 
 TEST(heartbeats_with_ever_new_tags_do_not_fill_the_log)
@@ -367,8 +419,11 @@ int main(void)
         CASE(a_pull_ahead_of_its_heartbeat_records_only_filters_that_the_group_chose),
         CASE(a_consumer_that_does_not_tell_its_tags_is_asked_once),
         CASE(a_pull_that_has_changed_nodes_keeps_the_recorded_filter),
-        CASE(a_pull_that_has_changed_nodes_waits_for_its_heartbeat_if_the_group_filters_by_sql),
         CASE(the_tags_of_a_member_that_was_not_replaced_yet_stay_in_use),
+        CASE(the_same_tags_in_another_spelling_are_the_same_filter),
+        CASE(a_star_that_clients_take_for_a_tag_is_an_unknown_filter),
+        CASE(busy_filters_do_not_keep_a_rare_one_out_of_the_trail),
+        CASE(go_is_served_without_a_heartbeat_only_if_its_group_filters_by_tags),
         CASE(heartbeats_with_ever_new_tags_do_not_fill_the_log),
         CASE(a_discarded_letter_is_resolved_and_the_mark_follows),
         CASE(the_bound_opens_no_discarded_letter_again),
