@@ -353,7 +353,7 @@ static struct verdict of_copy(const struct fate_facts *facts, const struct store
     }
     if (verdict.fate == FATE_FINISHED && is_original &&
         json_array_size(json_object_get(trail, "filters")) == 0) {
-        return say(FATE_UNKNOWN, "the group is past it, but its filter is not known yet");
+        return say(FATE_UNKNOWN, "the group is past it, but its filter of that time is not known");
     }
     if ((verdict.fate == FATE_FINISHED || verdict.fate == FATE_GIVEN_UP) &&
         time_of(copy) <= facts->deleted_until_ms) {

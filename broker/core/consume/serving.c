@@ -79,9 +79,9 @@ static bool is_news(const struct broker *broker, const struct subscription_row *
     bool recent = broker_now_ms(broker) < row->trail.forgotten_ms + PAUSE_MS;
     for (uint32_t i = 0; !recent && i < row->trail.filter_count; i++) {
         const struct used_filter *used = &row->trail.filters[i];
-        recent = (i == 0 || broker_now_ms(broker) < used->until_ms + PAUSE_MS) &&
-                 (used->expression[0] == '\0' ||
-                  slice_equals_text(fetch->expression, used->expression));
+        recent =
+            (i == 0 || broker_now_ms(broker) < used->until_ms + PAUSE_MS) &&
+            (used->expression[0] == '\0' || slice_equals_text(fetch->expression, used->expression));
     }
     return !recent;
 }
