@@ -54,16 +54,21 @@ class Topics(BackupTest):
     def test_a_restore_continues_and_brings_lite_topics(self):
         cluster = self.start(archiveUrl="")
         self.fill()
-        victim = self.archive.root / self.objects("log")[1]
-        intact = victim.read_bytes()
+        # A leader that learns its cluster id during the first upload writes those objects again.
+        firsts = {key: key.rsplit("/")[-1].split("-")[0] for key in self.objects("log")}
+        second = sorted(set(firsts.values()))[1]
+        victims = {self.archive.root / key: (self.archive.root / key).read_bytes()
+                   for key, first in firsts.items() if first == second}
         for topic in ("Plain", "Chats"):
             copy = f"{topic}Copy"
             restore = ("restore", "topic", topic, "--as", copy, "-c", config(cluster))
             expected = self.queues(topic)
             with self.subTest("resumed", topic=topic):
-                victim.write_bytes(intact[:-1])
+                for victim, intact in victims.items():
+                    victim.write_bytes(intact[:-1])
                 self.assertIn("may exist in part", cluster.cli(*restore, expect=1))
-                victim.write_bytes(intact)
+                for victim, intact in victims.items():
+                    victim.write_bytes(intact)
                 copied = int(self.ask(Request.GET_MAX_OFFSET, copy, queueId=0).fields["offset"])
                 self.assertTrue(1 < copied < COUNT / 2, copied)
                 # An application that declares its topic must not make it look complete.
