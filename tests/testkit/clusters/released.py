@@ -27,6 +27,14 @@ def unavailable(reason):
     return AssertionError(reason) if os.environ.get("CI") == "true" else unittest.SkipTest(reason)
 
 
+def zeroed_unions():
+    """Releases rely on what cmake/raftmq.cmake asks of newer compilers."""
+    flag = "-fzero-init-padding-bits=unions"
+    known = subprocess.run([os.environ.get("CC", "cc"), flag, "-E", "-xc", os.devnull],
+                           capture_output=True, check=False).returncode == 0
+    return [f"-DCMAKE_C_FLAGS={flag}"] if known else []
+
+
 def program(name, level=1):
     """The path of a released program. RAFTMQ_RELEASED names another folder to build them in."""
     if level < max(COMMITS):
@@ -49,7 +57,7 @@ def program(name, level=1):
             # deploy/fetch-libraft puts C-Raft there, and no release looks in another tree.
             libraries = filter(None, [os.environ.get("PKG_CONFIG_PATH"),
                                       f"{ROOT}/build/libraft/pkgconfig"])
-            subprocess.run(["cmake", "-GNinja", "-S", source, "-B", build],
+            subprocess.run(["cmake", "-GNinja", "-S", source, "-B", build, *zeroed_unions()],
                            env=os.environ | {"PKG_CONFIG_PATH": ":".join(libraries)},
                            stdout=subprocess.DEVNULL, check=True)
         subprocess.run(["ninja", "-C", build, name], stdout=subprocess.DEVNULL, check=True)
