@@ -50,3 +50,6 @@ install(FILES include/raftmq.h DESTINATION include)
 add_test(NAME client/exports
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_exports.sh ${CMAKE_NM} ${LIBRAFTMQ}
                  ${CMAKE_CURRENT_SOURCE_DIR}/include/raftmq.h)
+# Applications need not be C23.
+add_test(NAME client/c11 COMMAND ${CMAKE_C_COMPILER} -std=c11 -pedantic-errors -fsyntax-only
+                                 ${CMAKE_CURRENT_SOURCE_DIR}/include/raftmq.h)

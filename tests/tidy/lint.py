@@ -133,7 +133,7 @@ def c_flags(path):
     command = known.get(path) or next(
         (command for file, command in known.items() if file.parent == path.parent), "")
     words = shlex.split(command.replace("-isystem ", "-isystem"))
-    return ["-xc", "-std=c11", "-D_GNU_SOURCE", f"-I{ROOT}", *ANALYZER_BUDGET,
+    return ["-xc", "-std=c2x", "-D_GNU_SOURCE", f"-I{ROOT}", *ANALYZER_BUDGET,
             *(word for word in words if word.startswith(("-D", "-I", "-isystem")))]
 
 

@@ -256,7 +256,7 @@ static void many_queues_let_a_checkpoint_wait(void **state)
     send(0, 1);
     assert_false(machine_checkpoint_due(driver.machine, SIZE));
     assert_true(machine_checkpoint_due(driver.machine, 0));
-    for (int i = 0; !machine_checkpoint_due(driver.machine, SIZE); i++) {
+    while (!machine_checkpoint_due(driver.machine, SIZE)) {
         send(0, 100);
     }
     assert_in_range(machine_dirty_size(driver.machine), SIZE, SIZE * 3 / 2);

@@ -217,7 +217,7 @@ static struct harness_pipe *hung_at(int offset)
     return pipe;
 }
 
-#define STORY(name) static void name(__attribute__((unused)) void **state)
+#define STORY(name) static void name([[maybe_unused]] void **state)
 
 STORY(a_hung_consumer_does_not_bring_skipped_messages_back)
 {

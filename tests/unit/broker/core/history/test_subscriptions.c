@@ -12,7 +12,7 @@
 #include <string.h>
 
 #define DAY_MS (24 * HOUR_MS)
-#define TEST(name) static void name(__attribute__((unused)) void **state)
+#define TEST(name) static void name([[maybe_unused]] void **state)
 #define PUSH "CONSUME_PASSIVELY"
 #define PULL "CONSUME_ACTIVELY"
 

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-#define TEST(name) static void name(__attribute__((unused)) void **state)
+#define TEST(name) static void name([[maybe_unused]] void **state)
 
 enum { PAUSE_MS = 6000 };
 

@@ -77,7 +77,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-#define TEST(name) static void name(__attribute__((unused)) void **state)
+#define TEST(name) static void name([[maybe_unused]] void **state)
 
 TEST(a_late_unlock_frees_nothing_and_a_fresh_one_does)
 {
