@@ -1,11 +1,14 @@
 """Asks pytest which Python tests there are, and makes the job that runs some of them."""
 
 import dataclasses
+import fcntl
 import functools
 import json
 import os
+import shutil
 import subprocess
 import sys
+import sysconfig
 
 from tests.runner.jobs import Job
 from tests.runner.workshop import CannotRun
@@ -17,6 +20,8 @@ NONE_COLLECTED = 5  # An exit status of pytest.
 ENVIRONMENT = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONDONTWRITEBYTECODE": "",
                "PYTHONPYCACHEPREFIX": str(BUILD / "pycache")}
 PLUGINS = ("-p", "xdist", "-p", "timeout")
+REQUIREMENTS = TESTS / "requirements.txt"
+VENV = BUILD / f"venv-{sysconfig.get_python_version()}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,15 +38,25 @@ class Case:
         return self.name.partition(".")[0]
 
 
+def succeeds(*command, **options):
+    return subprocess.run(command, check=False, **options).returncode == 0
+
+
 @functools.cache
 def python():
-    """Debian's Python comes first: one from pyenv or a venv does not see Debian's packages."""
-    for program in filter(os.path.exists, ["/usr/bin/python3", sys.executable]):
-        if subprocess.run([program, "-c", "import pytest_timeout, xdist"], capture_output=True,
-                          check=False).returncode == 0:
-            return program
-    raise CannotRun("the Python tests need pytest, pytest-timeout and pytest-xdist; "
-                    "run deploy/install-packages test")
+    """This Python, with pytest. One that does not see Debian's packages gets a venv."""
+    if succeeds(sys.executable, "-c", "import pytest_timeout, xdist, yaml", capture_output=True):
+        return sys.executable
+    VENV.mkdir(parents=True, exist_ok=True)
+    installed = VENV / REQUIREMENTS.name
+    with (VENV / "lock").open("w") as lock:  # Another run may share this build folder.
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not installed.exists() or installed.read_text() != REQUIREMENTS.read_text():
+            if not (succeeds(sys.executable, "-m", "venv", VENV)
+                    and succeeds(VENV / "bin/pip", "install", "--quiet", "-r", REQUIREMENTS)):
+                raise CannotRun(f"the packages of {REQUIREMENTS} could not be installed in {VENV}")
+            shutil.copy(REQUIREMENTS, installed)
+    return str(VENV / "bin/python")
 
 
 def pytest(*arguments):
