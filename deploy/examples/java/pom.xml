@@ -7,7 +7,7 @@
     <dependency>
       <groupId>org.apache.rocketmq</groupId>
       <artifactId>rocketmq-client</artifactId>
-      <version>5.3.3</version>
+      <version>5.5.1</version>
     </dependency>
   </dependencies>
 </project>

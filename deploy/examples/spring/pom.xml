@@ -3,21 +3,20 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>2.7.18</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
   <groupId>raftmq</groupId>
   <artifactId>bank</artifactId>
   <version>1</version>
   <properties>
-    <java.version>17</java.version>
-    <h2.version>2.3.232</h2.version>
+    <java.version>25</java.version>
   </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.rocketmq</groupId>
       <artifactId>rocketmq-spring-boot-starter</artifactId>
-      <version>2.3.3</version>
+      <version>2.3.6</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

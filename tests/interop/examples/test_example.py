@@ -10,7 +10,7 @@ from tests.testkit.cluster import Cluster, wait_for
 from tests.testkit.paths import ROOT
 
 
-@unittest.skipUnless(java_built("5.3.3"), "rocketmq-client 5.3.3 is not available")
+@unittest.skipUnless(java_built("5.5.1"), "rocketmq-client 5.5.1 is not available")
 class FirstTransaction(unittest.TestCase):
     def test_the_example_commits_one_message(self):
         with Cluster() as cluster:
@@ -30,7 +30,7 @@ class FirstTransaction(unittest.TestCase):
         done = subprocess.run(
             ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
              f"-Duser.home={cluster.directory}",
-             "-cp", os.path.join(os.environ["RAFTMQ_INTEROP"], "java-5.3.3", "lib", "*"),
+             "-cp", os.path.join(os.environ["RAFTMQ_INTEROP"], "java-5.5.1", "lib", "*"),
              os.path.join(ROOT, "deploy", "examples", "java", "FirstTransaction.java"),
              cluster.namesrv, *arguments],
             capture_output=True, text=True, timeout=180, check=False)
