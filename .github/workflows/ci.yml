@@ -20,13 +20,21 @@ jobs:
     steps:
       - run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates git
+          apt-get install -y --no-install-recommends bzip2 ca-certificates git
           git config --system safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0  # Tests build earlier releases from the history.
           persist-credentials: false
-      - run: .ci/run
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: tests
+          create-args: python=3.15 openjdk=25 maven nodejs=26
+      - run: |  # conda-forge's Maven is older, and only fetches the current one.
+          mvn -q -B dependency:unpack -DoutputDirectory=/opt \
+            -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin
+          PATH=/opt/apache-maven-3.10.3/bin:$PATH .ci/run
+        shell: bash -el {0}
 
   release:
     if: github.ref_type == 'tag'

@@ -82,7 +82,7 @@ def java(version, cluster, fast=True, name="", options=()):
         conf.write("<configuration/>\n")  # mqadmin of 4.9 reads its logging from there.
     arguments = [
         "java", "-XX:+UseSerialGC", "-Xmx256m", f"-Duser.home={home}",
-        f"-Drocketmq.home.dir={tools}", "-Djava.security.manager=allow",
+        f"-Drocketmq.home.dir={tools}",
         # A test is over before the better compiler has paid for itself.
         *(["-XX:TieredStopAtLevel=1"] if fast else []),
         *([f"-XX:SharedArchiveFile={classes}"] if os.path.exists(classes) else []),
