@@ -152,17 +152,18 @@ void serving_note_offer(struct broker *broker, const struct client_group *member
 {
     struct slice group = name_slice(&members->name);
     const struct subscription *known = client_group_subscription(members, offer->topic);
-    struct message_filter *own;
     if (members->consume_type != CONSUME_PASSIVELY || members->message_model != MODEL_CLUSTERING ||
         !expression_is_tags(offer->expression_type) || known == NULL || known->filter == NULL ||
         slice_equals(offer->expression, buf_slice(&known->expression)) ||
-        machine_topic_find(broker->machine, offer->topic) == NULL || !may_record(broker, group) ||
-        message_filter_new(&broker->channels.filters, offer->expression_type, offer->expression,
-                           &own, &(struct sql_trouble){{0}}) != STATUS_OK) {
+        machine_topic_find(broker->machine, offer->topic) == NULL || !may_record(broker, group)) {
         return;
     }
+    struct message_filter *own = NULL;
+    bool is_read =
+        message_filter_new(&broker->channels.filters, offer->expression_type, offer->expression,
+                           &own, &(struct sql_trouble){{0}}) == STATUS_OK;
     struct operation_fetch fetch = {group, offer->topic, .start = -1,
-                                    .expression = slice_text(own->expression)};
+                                    .expression = slice_text(is_read ? own->expression : "")};
     if (!slice_equals_text(fetch.expression, known->filter->expression) &&
         is_news(broker, trail_row_find(broker->machine, group, offer->topic), &fetch)) {
         propose_fetch(broker, &fetch);

@@ -284,6 +284,16 @@ TEST(the_tags_of_a_member_that_was_not_replaced_yet_stay_in_use)
     assert_true(trail()->filters[1].until_ms >= until_ms + 2 * (uint64_t)PAUSE_MS);
 }
 
+TEST(tags_of_an_older_member_that_cannot_be_read_are_an_unknown_filter)
+{
+    fill("T", 2);
+    announce(SUBSCRIPTION("A", 2), PAUSE_MS);
+    announce(SUBSCRIPTION("||", 1), PAUSE_MS / 10);
+    assert_non_null(trail_row_find(scene.leader->machine, slice_text("G"), slice_text("T")));
+    assert_int_equal(trail()->filter_count, 2);
+    assert_string_equal(trail()->filters[1].expression, "");
+}
+
 TEST(the_same_tags_in_another_spelling_are_the_same_filter)
 {
     fill("T", 2);
@@ -420,6 +430,7 @@ int main(void)
         CASE(a_consumer_that_does_not_tell_its_tags_is_asked_once),
         CASE(a_pull_that_has_changed_nodes_keeps_the_recorded_filter),
         CASE(the_tags_of_a_member_that_was_not_replaced_yet_stay_in_use),
+        CASE(tags_of_an_older_member_that_cannot_be_read_are_an_unknown_filter),
         CASE(the_same_tags_in_another_spelling_are_the_same_filter),
         CASE(a_star_that_clients_take_for_a_tag_is_an_unknown_filter),
         CASE(busy_filters_do_not_keep_a_rare_one_out_of_the_trail),
