@@ -14,7 +14,7 @@ test's child process that ends with FATAL. Branches leave out ASSERT."""
 def read_counts(path):
     """Maps each source to gcovr's records of its executable lines, by line number."""
     return {Path(file["file"]): {line["line_number"]: line for line in file["lines"]
-                                 if not line.get("gcovr/noncode")}
+                                 if not line.get("gcovr/excluded")}
             for file in json.loads(path.read_text())["files"]}
 
 
@@ -24,7 +24,8 @@ def share(records):
 
 
 def print_row(name, lines):
-    branches = [branch for line in lines for branch in line["branches"]]
+    branches = [branch for line in lines for branch in line["branches"]
+                if not branch.get("gcovr/excluded")]
     print(f"{name:36}{share(lines)}{share(branches)}".rstrip())
 
 

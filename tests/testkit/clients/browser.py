@@ -11,7 +11,7 @@ import unittest
 from tests.testkit.paths import BUILT
 
 PLAYWRIGHT = "playwright==1.66.1"
-VENV = BUILT / "browser"
+VENV = BUILT / f"browser-{sysconfig.get_python_version()}"
 FLAGS = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
          "--disable-component-update", "--disable-sync", "--no-proxy-server",
          "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
