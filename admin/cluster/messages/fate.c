@@ -99,25 +99,18 @@ bool filter_excludes(bool sql, const char *expression, const json_t *message)
 
 enum { KEPT = 1, DROPPED = 2 };
 
-/* A replaced filter lives on in held pulls, and in members whose next heartbeat names it again. */
-enum { FILTER_LINGERS_MS = 60000 };
-
-static bool was_in_use(json_int_t until_ms, int64_t time_ms)
-{
-    return until_ms > 0 && until_ms >= time_ms - FILTER_LINGERS_MS;
-}
-
 /* What the filters that the group has used since `time_ms` do with the message; both if they
  * disagree or one is unknown. */
 static unsigned filtering(const struct stored_copy *copy, int64_t time_ms)
 {
     const json_t *filters = json_object_get(copy->trail, "filters");
     json_int_t forgotten_ms = json_member_number(copy->trail, "filtersForgottenUntil");
-    unsigned found = was_in_use(forgotten_ms, time_ms) ? KEPT | DROPPED : 0;
+    unsigned found = forgotten_ms > 0 && forgotten_ms >= time_ms ? KEPT | DROPPED : 0;
     for (size_t i = 0; i < json_array_size(filters); i++) {
         const json_t *filter = json_array_get(filters, i);
         const char *expression = json_member_word(filter, "expression");
-        if (i == 0 || was_in_use(json_member_number(filter, "until"), time_ms)) {
+        json_int_t until_ms = json_member_number(filter, "until");
+        if (until_ms == 0 || until_ms >= time_ms) {
             found |= expression[0] == '\0' ? KEPT | DROPPED
                      : filter_excludes(has(filter, "sql"), expression, copy->message) ? DROPPED
                                                                                       : KEPT;

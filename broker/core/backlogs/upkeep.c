@@ -1,5 +1,5 @@
-/* What the leader logs for a reader as a pass comes by: that a subscription has lapsed, and that
- * the handler of a group's dead letters has finished some. */
+/* What the leader logs for a reader as a pass comes by: that a subscription has lapsed, that its
+ * replaced filters are out of use, and that the handler of its dead letters has finished some. */
 #include "broker/core/backlogs/backlog_passes.h"
 #include "broker/core/replication/commit_entry.h"
 #include "broker/machine/consumers/pops.h"
@@ -12,6 +12,7 @@
 
 enum {
     PAUSE_MS = 60 * 1000 /* After a LAPSE that has had no effect. */,
+    REPEAT_MS = 5000 /* After an END_FILTERS that may be under way. */,
     OPERATION_SIZE_ABOUT = 64
 };
 
@@ -19,7 +20,7 @@ static void lapse_if_due(struct broker *broker, const struct topic_reader *reade
 {
     struct subscription_row *row = reader->subscription;
     // Only a consumer's failure fills a retry topic, so all that is there is owed.
-    if (row == NULL || row->lapsed || topic_is_retry(row->topic)) {
+    if (row->lapsed || topic_is_retry(row->topic)) {
         return;
     }
     uint64_t served_ms = u64_min(subscription_served_ms(row), broker_now_ms(broker));
@@ -35,6 +36,47 @@ static void lapse_if_due(struct broker *broker, const struct topic_reader *reade
             STATUS_OK) {
         row->proposed_ms = now_ms;
         entry_put_lapse(entry, &(struct operation_lapse){row->group, row->topic, row->served_ms});
+        proposer_add(&broker->proposer, &(struct waiter){0});
+    }
+}
+
+static bool has_silent_member(const struct broker *broker, struct slice group, uint64_t since_ms)
+{
+    const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
+    for (size_t i = 0; members != NULL && i < members->member_count; i++) {
+        const struct membership *member = client_group_member(members, i);
+        if (member->habits.mode == CONSUMES_BY_PUSH && member->seen_ms <= since_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A replaced filter is in use until one leader has gone FILTER_LINGERS_MS without a sign of it. A
+ * push consumer that has told no tags since the last sign may still have it. */
+static void end_filters_if_due(struct broker *broker, struct subscription_row *row)
+{
+    const struct operation_end_filters end = {row->group, row->topic,
+                                              trail_replaced_ms(&row->trail)};
+    if (end.replaced_ms == 0) {
+        return;
+    }
+    uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
+    uint64_t quiet_ms =
+        u64_min(timekeeper_age_ms(broker, u64_min(end.replaced_ms, broker_now_ms(broker))),
+                now_ms - u64_max(broker->led_since_ms, row->disputed_ms));
+    if (quiet_ms < FILTER_LINGERS_MS) {
+        return;
+    }
+    if (has_silent_member(broker, row->group, now_ms - quiet_ms)) {
+        row->doubted_ms = now_ms;
+    }
+    struct buf *entry;
+    if (now_ms - row->doubted_ms >= FILTER_LINGERS_MS && now_ms - row->proposed_ms >= REPEAT_MS &&
+        proposer_begin(&broker->proposer, OPERATION_SIZE_ABOUT + row->node.key.size, &entry) ==
+            STATUS_OK) {
+        row->proposed_ms = now_ms;
+        entry_put_end_filters(entry, &end);
         proposer_add(&broker->proposer, &(struct waiter){0});
     }
 }
@@ -89,7 +131,8 @@ void reader_keep_up(struct broker *broker, const struct topic_reader *reader)
     }
     if (reader->owner.kind == WORK_DEAD_LETTERS) {
         resolve_handled(broker, reader);
-    } else {
+    } else if (reader->subscription != NULL) {
+        end_filters_if_due(broker, reader->subscription);
         lapse_if_due(broker, reader);
     }
 }

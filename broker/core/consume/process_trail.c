@@ -84,7 +84,9 @@ static void put_filters(struct json_writer *json, const struct trail *trail)
     json_member_int(json, "rewound", (int64_t)trail->rewound_ms);
     json_member_int(json, "copiesDeleted", (int64_t)trail->copies_deleted_ms);
     json_member_bool(json, "pops", trail->pops);
-    json_member_int(json, "filtersForgottenUntil", (int64_t)trail->forgotten_ms);
+    json_member_int(json, "filtersForgottenUntil",
+                    trail->forgotten_ms > trail->ended_ms ? INT64_MAX
+                                                          : (int64_t)trail->forgotten_ms);
     json_key(json, "filters");
     json_begin(json, '[');
     for (uint32_t i = 0; i < trail->filter_count; i++) {
@@ -92,7 +94,8 @@ static void put_filters(struct json_writer *json, const struct trail *trail)
         json_begin(json, '{');
         json_member_bool(json, "sql", filter->sql);
         json_member_text(json, "expression", slice_text(filter->expression));
-        json_member_int(json, "until", (int64_t)filter->until_ms);
+        json_member_int(json, "until",
+                        filter->until_ms > trail->ended_ms ? 0 : (int64_t)filter->until_ms);
         json_end(json, '}');
     }
     json_end(json, ']');

@@ -6,6 +6,7 @@
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/pull_look.h"
 #include "broker/core/consume/reset_notes.h"
+#include "broker/core/consume/serving.h"
 #include "broker/core/consume/store_host.h"
 #include "broker/core/consume/suggestion.h"
 #include "broker/core/quota/quotas.h"
@@ -185,6 +186,7 @@ static void conclude(struct pulls *pulls, struct pull *pull, const struct pull_f
         message_filter_release(pull->filter);
         return;
     }
+    serving_note_held(pulls->broker, &pull->to, &pull->group, &pull->topic, pull->filter);
     if (found->code != PULL_SIEVE) {
         answer(pulls->broker, pull, found, refs);
         message_filter_release(pull->filter);

@@ -147,30 +147,53 @@ void serving_note_fetch(struct broker *broker, struct slice group, const struct 
     }
 }
 
+void serving_note_held(struct broker *broker, const struct reply_to *to, const struct name *group,
+                       const struct name *topic, const struct message_filter *filter)
+{
+    uint64_t held_ms = clock_monotonic_ms(broker->ports->clock) - to->arrived_ms;
+    const struct queue *any = held_ms < FILTER_LINGERS_MS - (2 * PAUSE_MS) || filter == NULL
+                                  ? NULL
+                                  : machine_queue_find(broker->machine, name_slice(topic), 0);
+    if (any != NULL) {
+        serving_note_fetch(broker, name_slice(group), any, filter, -1);
+    }
+}
+
 void serving_note_offer(struct broker *broker, const struct client_group *members,
                         const struct subscription_offer *offer)
 {
     struct slice group = name_slice(&members->name);
     const struct subscription *known = client_group_subscription(members, offer->topic);
     if (members->consume_type != CONSUME_PASSIVELY || members->message_model != MODEL_CLUSTERING ||
-        !expression_is_tags(offer->expression_type) || known == NULL || known->filter == NULL ||
-        slice_equals(offer->expression, buf_slice(&known->expression)) ||
+        !expression_is_tags(offer->expression_type) || known == NULL ||
         machine_topic_find(broker->machine, offer->topic) == NULL || !may_record(broker, group)) {
         return;
     }
     struct message_filter *own = NULL;
-    bool is_read =
-        message_filter_new(&broker->channels.filters, offer->expression_type, offer->expression,
-                           &own, &(struct sql_trouble){{0}}) == STATUS_OK;
+    if (known->filter != NULL && slice_equals(offer->expression, buf_slice(&known->expression))) {
+        own = message_filter_hold(known->filter);
+    }
+    bool is_read = own != NULL || message_filter_new(&broker->channels.filters,
+                                                     offer->expression_type, offer->expression,
+                                                     &own, &(struct sql_trouble){{0}}) == STATUS_OK;
     struct operation_fetch fetch = {group, offer->topic, .start = -1,
                                     .expression = slice_text(is_read ? own->expression : "")};
-    if (!slice_equals_text(fetch.expression, known->filter->expression) &&
-        is_news(broker, trail_row_find(broker->machine, group, offer->topic), &fetch)) {
+    struct subscription_row *row = trail_row_find(broker->machine, group, offer->topic);
+    bool dissents =
+        known->filter != NULL && !slice_equals_text(fetch.expression, known->filter->expression);
+    bool disputes = dissents || (row != NULL && row->trail.filter_count > 0 &&
+                                 !trail_has_filter(row, false, fetch.expression));
+    if (disputes && row != NULL) {
+        row->disputed_ms = clock_monotonic_ms(broker->ports->clock);
+    }
+    // While the group's filter is not valid, no pull is served.
+    if (disputes && known->filter != NULL && is_news(broker, row, &fetch)) {
         propose_fetch(broker, &fetch);
-        // The group's filter stays the present one.
-        fetch.sql = known->filter->sql != NULL;
-        fetch.expression = slice_text(known->filter->expression);
-        propose_fetch(broker, &fetch);
+        if (dissents) { // The group's filter stays the present one.
+            fetch.sql = known->filter->sql != NULL;
+            fetch.expression = slice_text(known->filter->expression);
+            propose_fetch(broker, &fetch);
+        }
     }
     message_filter_release(own);
 }

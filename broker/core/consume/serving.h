@@ -17,8 +17,13 @@ void serving_note_pull(struct broker *broker, const struct pull *pull, int64_t o
 void serving_note_fetch(struct broker *broker, struct slice group, const struct queue *queue,
                         const struct message_filter *filter, int64_t start);
 
-/* A member's heartbeat has made this offer. A push consumer drops what its own tags exclude, so the
- * trail gets them if they are not the group's. May propose operations. */
+/* A pull or a pop is about to be served. If it has waited so long that its filter may have ended,
+ * the trail gets that again. Accepts a NULL filter. May propose an operation. */
+void serving_note_held(struct broker *broker, const struct reply_to *to, const struct name *group,
+                       const struct name *topic, const struct message_filter *filter);
+
+/* A member has told its subscription. A push consumer drops what its own tags exclude, so the trail
+ * gets them if they are not the present filter. May propose operations. */
 void serving_note_offer(struct broker *broker, const struct client_group *members,
                         const struct subscription_offer *offer);
 

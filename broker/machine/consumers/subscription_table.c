@@ -22,7 +22,7 @@
 
 #include <stdlib.h>
 
-enum { HEAD_SIZE = 112, RANGE_SIZE = 24, GAP_SIZE_ABOUT = 56 };
+enum { HEAD_SIZE = 120, RANGE_SIZE = 24, GAP_SIZE_ABOUT = 56 };
 enum { FLAG_LAPSED = 1, FLAG_MUTED = 2, FLAG_BEGUN = 4, FLAG_POPS = 8 };
 
 static struct key key_of(struct slice group, struct slice topic)
@@ -223,7 +223,8 @@ static struct slice encode(const struct subscription_row *row, struct buf *out)
         trail->gap_count,
         trail->filter_count,
         trail->rewound_ms,
-        trail->copies_deleted_ms};
+        trail->copies_deleted_ms,
+        trail->ended_ms};
     buf_clear(out);
     put_numbers(out, head, sizeof head);
     for (uint32_t i = 0; i < row->queue_count; i++) {
@@ -322,6 +323,7 @@ enum status subscription_load(struct machine *machine, struct slice key, struct 
     row->trail.rewound_ms = head[12];
     row->trail.copies_deleted_ms = head[13];
     row->trail.forgotten_ms = head[8];
+    row->trail.ended_ms = head[14];
     for (size_t i = 0; i < row->queue_count; i++, value = slice_from(value, RANGE_SIZE)) {
         row->queues[i] =
             (struct owed_range){(int64_t)le64_get(value.data), (int64_t)le64_get(value.data + 8),

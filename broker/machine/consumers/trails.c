@@ -234,6 +234,12 @@ bool trail_has_filter(const struct subscription_row *row, bool sql, struct slice
            is_filter(&row->trail.filters[0], sql, expression);
 }
 
+uint64_t trail_replaced_ms(const struct trail *trail)
+{
+    uint64_t until_ms = trail->filter_count > 1 ? trail->filters[1].until_ms : 0;
+    return until_ms > trail->ended_ms ? until_ms : 0;
+}
+
 void trail_insert_filter(struct machine *machine, struct trail *trail, uint32_t at,
                          struct used_filter filter, struct slice expression)
 {
@@ -265,7 +271,7 @@ static void note_filter(struct machine *machine, struct subscription_row *row, b
         expression = slice_text("");
     }
     if (trail->filter_count > 0) {
-        trail->filters[0].until_ms = machine->meta.clock_ms;
+        trail->filters[0].until_ms = u64_max(machine->meta.clock_ms, trail->ended_ms + 1);
     }
     for (uint32_t i = 0; i < trail->filter_count; i++) {
         if (is_filter(&trail->filters[i], sql, expression)) {
@@ -312,6 +318,30 @@ void apply_fetch(struct machine *machine, const struct operation *operation,
         logged(machine, told->group, queue) < 0) {
         trail_note_start(machine, told->group, queue, told->start);
     }
+}
+
+void apply_end_filters(struct machine *machine, const struct operation *operation,
+                       struct operation_result *result)
+{
+    const struct operation_end_filters *told = &operation->end_filters;
+    struct subscription_row *row = trail_row_find(machine, told->group, told->topic);
+    if (row == NULL || told->replaced_ms == 0 ||
+        told->replaced_ms != trail_replaced_ms(&row->trail)) {
+        result->status = STATUS_STALE;
+        return;
+    }
+    struct trail *trail = &row->trail;
+    uint64_t now_ms = u64_max(machine->meta.clock_ms, told->replaced_ms);
+    for (uint32_t i = 1; i < trail->filter_count; i++) {
+        if (trail->filters[i].until_ms > trail->ended_ms) {
+            trail->filters[i].until_ms = now_ms;
+        }
+    }
+    if (trail->forgotten_ms > trail->ended_ms) {
+        trail->forgotten_ms = now_ms;
+    }
+    trail->ended_ms = now_ms;
+    subscription_touch(machine, row);
 }
 
 void apply_sign(struct machine *machine, const struct operation *operation,

@@ -40,8 +40,9 @@ struct gap {
 
 struct used_filter {
     bool sql;
-    char *expression;  /* Empty if it is unknown. */
-    uint64_t until_ms; /* When another replaced it; 0 for the present one. */
+    char *expression; /* Empty if it is unknown. */
+    /* When another replaced it, and after END_FILTERS when that ended it. 0 for the present one. */
+    uint64_t until_ms;
 };
 
 /* Valid until the next apply. */
@@ -51,9 +52,10 @@ struct trail {
     bool pops;        /* The group has popped, and so gets retries without subscribing to them. */
     struct gap *gaps; /* By queue and offset. They do not overlap. */
     struct used_filter *filters; /* The latest first. */
-    uint64_t forgotten_ms;       /* Until then, a filter that is no longer listed was in use. */
-    uint64_t rewound_ms;         /* When the group last went back, or began anew. */
-    uint64_t copies_deleted_ms;  /* When its retry topic or dead-letter topic was last deleted. */
+    uint64_t forgotten_ms;       /* The until_ms of the last filter that is no longer listed. */
+    uint64_t ended_ms;          /* The last END_FILTERS. Filters replaced since are still in use. */
+    uint64_t rewound_ms;        /* When the group last went back, or began anew. */
+    uint64_t copies_deleted_ms; /* When its retry topic or dead-letter topic was last deleted. */
 };
 
 /* The row's trail may precede its subscription. Returns NULL if there is neither. */
@@ -69,6 +71,9 @@ int64_t trail_reached(const struct subscription_row *row, int32_t queue_id);
 
 /* Whether recording this filter would change nothing. Accepts NULL. */
 bool trail_has_filter(const struct subscription_row *row, bool sql, struct slice expression);
+
+/* When a filter that is still in use was last replaced; 0 if only the present one is in use. */
+uint64_t trail_replaced_ms(const struct trail *trail);
 
 /* Counts the discarded letters of a dead-letter queue from `offset` on. */
 uint64_t letters_discarded(const struct machine *machine, const struct queue *queue,

@@ -222,6 +222,13 @@ struct operation_fetch {
     struct slice expression; /* Empty if it is too long. */
 };
 
+/* END_FILTERS says that a trail's replaced filters are out of use. */
+struct operation_end_filters {
+    struct slice group;
+    struct slice topic;
+    uint64_t replaced_ms; /* trail_replaced_ms(). STATUS_STALE if that has changed since. */
+};
+
 /* SIGN says that the entry's next operation is an operator's. */
 struct operation_sign {
     struct slice user; /* Empty without authentication. */
@@ -895,7 +902,11 @@ struct operation_receipts {
     OWN(WRITE_OFF, 102, write_off, "An operator discards dead letters.",                           \
         (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_write_off, foresee_nothing, any_body,  \
         MAP, TEXT(write_off.topic, TOPIC_NAME_DERIVED_MAX), TEXT(write_off.user, NAME_MAX_SIZE),   \
-        INT(write_off.queue_id), INT(write_off.from), INT(write_off.to))
+        INT(write_off.queue_id), INT(write_off.from), INT(write_off.to))                           \
+    OWN(END_FILTERS, 103, end_filters, "No consumer uses a replaced filter any more.",             \
+        (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_end_filters, foresee_nothing, any_body,\
+        MAP, TEXT(end_filters.group, GROUP_NAME_MAX),                                              \
+        TEXT(end_filters.topic, TOPIC_NAME_DERIVED_MAX), INT(end_filters.replaced_ms))
 
 /* Lists of fields that several rows of OPERATION_TABLE share. */
 // NOLINTBEGIN(bugprone-macro-parentheses): these are paths of members.

@@ -566,6 +566,33 @@ static void apply_dead_letter(struct ledger_group *group, const struct operation
     }
 }
 
+static void apply_feature_operation(struct ledger_group *group, const struct operation *operation,
+                                    uint64_t position)
+{
+    if (operation_is_review(operation->type)) {
+        ledger_apply_review(group, operation, position);
+        return;
+    }
+    if (operation_is_history(operation->type)) {
+        ledger_apply_history(group, operation);
+        return;
+    }
+    if (ledger_lmq_is_meant(operation)) {
+        apply_lmq(group, operation, position);
+        return;
+    }
+    if (!operation_is_lite(operation->type)) {
+        sim_violation("log", "the ledger has no model of operation %d", (int)operation->type);
+    }
+    if (ledger_lite_apply(group, operation, position)) {
+        const struct operation message = {.version = operation->version,
+                                          .body = operation->lite.message};
+        apply_message(group, &message,
+                      position + OPERATION_HEADER +
+                          (uint64_t)(message.body.data - operation->body.data));
+    }
+}
+
 static void apply_consumer_operation(struct ledger_group *group, const struct operation *operation,
                                      uint64_t position)
 {
@@ -609,6 +636,7 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
     case OPERATION_LOSS_DISMISS:
     case OPERATION_UNGUARD:
     case OPERATION_FETCH:
+    case OPERATION_END_FILTERS:
     case OPERATION_SIGN:
     case OPERATION_WRITE_OFF:
         return; // It changes nothing that clients see.
@@ -616,28 +644,7 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
         ledger_lite_step(group, operation->clock.step_ms);
         return;
     default:
-        if (operation_is_review(operation->type)) {
-            ledger_apply_review(group, operation, position);
-            return;
-        }
-        if (operation_is_history(operation->type)) {
-            ledger_apply_history(group, operation);
-            return;
-        }
-        if (ledger_lmq_is_meant(operation)) {
-            apply_lmq(group, operation, position);
-            return;
-        }
-        if (!operation_is_lite(operation->type)) {
-            sim_violation("log", "the ledger has no model of operation %d", (int)operation->type);
-        }
-        if (ledger_lite_apply(group, operation, position)) {
-            const struct operation message = {.version = operation->version,
-                                              .body = operation->lite.message};
-            apply_message(group, &message,
-                          position + OPERATION_HEADER +
-                              (uint64_t)(message.body.data - operation->body.data));
-        }
+        apply_feature_operation(group, operation, position);
     }
 }
 
