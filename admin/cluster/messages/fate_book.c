@@ -5,6 +5,7 @@
 #include "admin/cluster/messages/message_name.h"
 #include "admin/cluster/messages/transactions.h"
 #include "admin/format/output.h"
+#include "common/base/clock.h"
 #include "common/base/min_max.h"
 #include "common/base/settings/config_syntax.h"
 #include "common/remoting/codes.h"
@@ -14,6 +15,7 @@
 
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum { FOUND_MAX = 256 /* Messages with one key or id in a broker group. */, DELAYS_PAGE = 1000 };
 enum shelf { ORIGINALS, RETRIES, LETTERS, SHELVES };
@@ -235,6 +237,42 @@ static void note_filled(struct reading *reading, struct page *page, enum shelf s
     json_decref(trail);
 }
 
+/* Adds the tags that consumers have now to the page's filters. Returns false if one of them cannot
+ * report yet. */
+static bool add_present_tags(struct reading *reading, struct page *page)
+{
+    json_t *filters = json_object_get(page->trails[ORIGINALS], "filters");
+    if (json_array_size(filters) == 0) {
+        return true;
+    }
+    struct draft request;
+    draft_init_json(&request, REQUEST_RAFTMQ_ASK_TAGS, 1);
+    draft_text(&request, "consumerGroup", slice_text(reading->book->scope.group));
+    draft_text(&request, "topic", slice_text(reading->book->scope.topic));
+    json_t *body = ask(reading, page, &request, "consumers' tags");
+    const json_t *tags = json_object_get(body, "tags");
+    for (size_t i = 0; i < json_array_size(tags); i++) {
+        json_array_append_new(filters, json_pack("{s:O}", "expression", json_array_get(tags, i)));
+    }
+    bool is_early = json_is_true(json_object_get(body, "early"));
+    json_decref(body);
+    return !is_early;
+}
+
+/* A Go consumer may have changed its tags since its last heartbeat. Call this after reading the
+ * progress, which then has passed no message under later tags. */
+static void ask_consumers(struct reading *reading)
+{
+    enum { EARLY_MS = 11000 /* Go samples its rates every 10 s. */, PAUSE_US = 1000 * 1000 };
+    struct fate_book *book = reading->book;
+    uint64_t until_ms = clock_monotonic_ms(clock_system()) + EARLY_MS;
+    for (struct page *page = book->pages; page < book->pages + book->scope.broker_count; page++) {
+        while (!add_present_tags(reading, page) && clock_monotonic_ms(clock_system()) < until_ms) {
+            usleep(PAUSE_US);
+        }
+    }
+}
+
 struct fate_book *fate_book_open(const struct cli *cli, const struct fate_scope *scope)
 {
     struct fate_book *book =
@@ -269,6 +307,7 @@ struct fate_book *fate_book_open(const struct cli *cli, const struct fate_scope 
             note_filled(&reading, page, shelf);
         }
     }
+    ask_consumers(&reading);
     return book;
 }
 

@@ -13,6 +13,7 @@ static void on_open(struct broker *broker)
     pulls_init(&state->pulls, broker);
     pops_init(&state->pops, broker);
     subscription_inquiries_init(&state->inquiries);
+    list_init(&state->tag_inquiries.waiting);
 }
 
 static void on_turn(struct broker *broker)
@@ -27,6 +28,7 @@ static void on_tick(struct broker *broker)
     pulls_tick(&broker->consume->pulls, now);
     pops_tick(&broker->consume->pops, now);
     subscription_inquiries_tick(broker, now);
+    tag_inquiries_tick(broker, now);
     replay_doubts_tick(broker, now);
     pop_sweeper_tick(broker);
     lock_leases_tick(broker);

@@ -10,6 +10,7 @@
 #include "broker/core/consume/pops.h"
 #include "broker/core/consume/pulls.h"
 #include "broker/core/consume/subscription_inquiry.h"
+#include "broker/core/consume/tag_inquiry.h"
 #include "broker/core/service.h"
 
 struct consume_state {
@@ -17,6 +18,7 @@ struct consume_state {
     struct pops pops;
     struct lock_leases leases;
     struct subscription_inquiries inquiries;
+    struct tag_inquiries tag_inquiries;
     struct map reset_notes;
     struct map replay_doubts;
     enum pop_sweep pop_sweep;

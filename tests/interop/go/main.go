@@ -67,18 +67,18 @@ func main() {
 	}
 	push, err := rocketmq.NewPushConsumer(options...)
 	must(err)
-	must(push.Subscribe(topic, consumer.MessageSelector{},
-		func(_ context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
-			lock.Lock()
-			defer lock.Unlock()
-			for _, message := range messages {
-				if orderly && string(message.Body) == "poison" {
-					return consumer.SuspendCurrentQueueAMoment, nil
-				}
-				received = append(received, string(message.Body))
+	listen := func(_ context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
+		lock.Lock()
+		defer lock.Unlock()
+		for _, message := range messages {
+			if orderly && string(message.Body) == "poison" {
+				return consumer.SuspendCurrentQueueAMoment, nil
 			}
-			return consumer.ConsumeSuccess, nil
-		}))
+			received = append(received, string(message.Body))
+		}
+		return consumer.ConsumeSuccess, nil
+	}
+	must(push.Subscribe(topic, consumer.MessageSelector{}, listen))
 	must(push.Start())
 	must(transactions.Start())
 	fmt.Println("ok")
@@ -88,6 +88,8 @@ func main() {
 		switch command {
 		case "send":
 			_, err = plain.SendSync(context.Background(), message)
+		case "subscribe":
+			err = push.Subscribe(topic, consumer.MessageSelector{Type: consumer.TAG, Expression: body}, listen)
 		case "transaction":
 			_, err = transactions.SendMessageInTransaction(context.Background(), message)
 		}

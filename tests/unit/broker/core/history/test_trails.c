@@ -194,17 +194,22 @@ TEST(a_trail_has_the_last_filters_and_says_when_it_forgot_one)
 #define SUBSCRIPTION(tags, version)                                                                \
     "[{\"topic\":\"T\",\"subString\":\"" tags "\",\"subVersion\":" #version "}]"
 
-static void announce(const char *subscriptions, uint64_t then_ms)
+static void announce_from(struct harness_pipe *client, const char *subscriptions, uint64_t then_ms)
 {
     char body[256];
     (void)snprintf(body, sizeof body,
-                   "{\"clientID\":\"c\",\"consumerDataSet\":[{\"groupName\":\"G\","
+                   "{\"clientID\":\"%s\",\"consumerDataSet\":[{\"groupName\":\"G\","
                    "\"consumeType\":\"CONSUME_PASSIVELY\",\"subscriptionDataSet\":%s}]}",
-                   subscriptions);
-    harness_send(scene.client, REQUEST_HEART_BEAT, 1, 0, slice_text(body), NULL);
+                   client == scene.client ? "c" : "other", subscriptions);
+    harness_send(client, REQUEST_HEART_BEAT, 1, 0, slice_text(body), NULL);
     scene_advance(then_ms);
-    while (harness_receive(scene.client, &(struct command){0})) {
+    while (harness_receive(client, &(struct command){0})) {
     }
+}
+
+static void announce(const char *subscriptions, uint64_t then_ms)
+{
+    announce_from(scene.client, subscriptions, then_ms);
 }
 
 /* The pull names version 2 of a subscription, and does not bring it. Returns the opaque of the
@@ -282,6 +287,196 @@ TEST(the_tags_of_a_member_that_was_not_replaced_yet_stay_in_use)
     announce(SUBSCRIPTION("A", 1), PAUSE_MS);
     assert_string_equal(trail()->filters[0].expression, "A||B");
     assert_true(trail()->filters[1].until_ms >= until_ms + 2 * (uint64_t)PAUSE_MS);
+}
+
+enum { BEAT_MS = 30000 };
+
+/* The instance with the new tags sends heartbeats for this many periods. */
+static void beat(int count)
+{
+    for (int i = 0; i < count; i++) {
+        announce(SUBSCRIPTION("A||B", 2), BEAT_MS);
+    }
+}
+
+static bool old_filter_is_in_use(void)
+{
+    assert_string_equal(trail()->filters[0].expression, "A||B");
+    assert_string_equal(trail()->filters[1].expression, "A");
+    return trail_replaced_ms(trail()) != 0;
+}
+
+/* Returns the connection of an instance that has consumed with the old tags. */
+static struct harness_pipe *deploy(void)
+{
+    struct harness_pipe *old = harness_connect(scene.leader, 5001);
+    fill("T", 2);
+    announce_from(old, SUBSCRIPTION("A", 1), PAUSE_MS);
+    pull("0", "A");
+    commit("1");
+    return old;
+}
+
+TEST(a_heartbeat_replaces_the_filter_and_the_old_one_ends_after_a_minute)
+{
+    harness_disconnect(deploy());
+    uint64_t replaced_ms = broker_now_ms(&scene.leader->broker);
+    beat(1);
+    assert_true(old_filter_is_in_use());
+    beat(2);
+    assert_false(old_filter_is_in_use());
+    assert_in_range(trail()->filters[1].until_ms, replaced_ms + 60000, replaced_ms + 65000);
+    harness_reopen(scene.leader);
+    assert_false(old_filter_is_in_use());
+}
+
+TEST(a_filter_stays_in_use_while_its_member_is_silent_and_a_minute_longer)
+{
+    struct harness_pipe *old = deploy();
+    beat(3);
+    assert_true(old_filter_is_in_use());
+    harness_disconnect(old);
+    beat(1);
+    assert_true(old_filter_is_in_use());
+    beat(2);
+    assert_false(old_filter_is_in_use());
+}
+
+TEST(a_filter_stays_in_use_while_rare_heartbeats_name_it)
+{
+    struct harness_pipe *old = deploy();
+    for (int i = 0; i < 3; i++) {
+        beat(3);
+        assert_true(old_filter_is_in_use());
+        announce_from(old, SUBSCRIPTION("A", 1), PAUSE_MS);
+    }
+    announce_from(old, SUBSCRIPTION("A||B", 1), PAUSE_MS);
+    beat(2);
+    assert_false(old_filter_is_in_use());
+    harness_disconnect(old);
+}
+
+TEST(time_without_this_leader_ends_no_filter)
+{
+    harness_disconnect(deploy());
+    beat(1);
+    scene.harness->now_ms += HOUR_MS;
+    scene.leader->broker.led_since_ms = scene.harness->now_ms;
+    beat(1);
+    assert_true(old_filter_is_in_use());
+    beat(2);
+    assert_false(old_filter_is_in_use());
+}
+
+TEST(a_forgotten_filter_ends_with_the_others)
+{
+    static const char *const tags[] = {"B", "C", "D", "E"};
+    harness_disconnect(deploy());
+    for (size_t i = 0; i < FILTERS_MAX; i++) {
+        pull("1", tags[i]);
+    }
+    assert_true(trail()->forgotten_ms > trail()->ended_ms);
+    scene_advance(3 * (uint64_t)BEAT_MS);
+    assert_int_equal(trail()->forgotten_ms, trail()->ended_ms);
+    assert_int_equal(trail()->filters[FILTERS_MAX - 1].until_ms, trail()->ended_ms);
+}
+
+/* The old instance's request outlasts the end of its filter, and then passes a message. */
+static void outlast(struct harness_pipe *old)
+{
+    beat(3);
+    assert_false(old_filter_is_in_use());
+    scene_send("T", "TAGS\1B\2", "passed");
+    scene_send("T", "TAGS\1A\2", "taken");
+    scene_advance(PAUSE_MS);
+    struct command response;
+    assert_true(harness_receive(old, &response) && response.code == RESPONSE_SUCCESS);
+    assert_int_not_equal(trail_replaced_ms(trail()), 0);
+    harness_disconnect(old);
+}
+
+TEST(a_pull_that_is_held_for_long_puts_its_filter_in_use_again)
+{
+    harness_disconnect(deploy());
+    struct harness_pipe *old = harness_connect(scene.leader, 5002);
+    harness_send(old, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic", "T",
+                 "queueId", "0", "queueOffset", "2", "maxMsgNums", "32", "sysFlag", "6",
+                 "subscription", "A", "suspendTimeoutMillis", "120000", NULL);
+    outlast(old);
+}
+
+TEST(a_pop_that_is_held_for_long_puts_its_filter_in_use_again)
+{
+    harness_disconnect(deploy());
+    struct harness_pipe *old = harness_connect(scene.leader, 5002);
+    harness_send(old, REQUEST_POP_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "G", "topic", "T",
+                 "queueId", "0", "maxMsgNums", "1", "invisibleTime", "60000", "pollTime", "120000",
+                 "bornTime", "0", "initMode", "0", "expType", "TAG", "exp", "A", NULL);
+    outlast(old);
+}
+
+TEST(a_filter_that_is_not_valid_is_not_recorded)
+{
+    harness_disconnect(deploy());
+    announce(SUBSCRIPTION("||", 2), PAUSE_MS);
+    assert_int_equal(trail()->filter_count, 1);
+}
+
+/* Returns the opaque of the broker's request to the consumer, or -1. */
+static int32_t ask_tags(struct harness_pipe *consumer)
+{
+    struct command asked;
+    harness_send(scene.client, REQUEST_RAFTMQ_ASK_TAGS, 1, 0, NO_BODY, "consumerGroup", "G",
+                 "topic", "T", NULL);
+    scene_settle();
+    return harness_receive(consumer, &asked) && asked.code == REQUEST_GET_CONSUMER_RUNNING_INFO
+               ? asked.opaque
+               : -1;
+}
+
+static void tell_tags(struct harness_pipe *consumer, int32_t opaque)
+{
+    harness_send(consumer, 0, opaque, COMMAND_FLAG_RESPONSE,
+                 slice_text("{\"subscriptionSet\":" SUBSCRIPTION("C || B", 2) "}"), NULL);
+}
+
+static void expect_tags(const char *body)
+{
+    assert_true(slice_equals_text(scene_response(0).body, body));
+}
+
+TEST(only_go_consumers_are_asked_for_their_tags_and_the_trail_keeps_them)
+{
+    struct harness_pipe *consumer = deploy();
+    assert_int_equal(ask_tags(consumer), -1);
+    expect_tags("{\"tags\":[],\"early\":false}");
+    consumer->from_go = true;
+    announce_from(consumer, SUBSCRIPTION("A", 1), PAUSE_MS);
+    harness_send(consumer, 0, ask_tags(consumer), COMMAND_FLAG_RESPONSE, NO_BODY, NULL);
+    expect_tags("{\"tags\":[],\"early\":true}");
+    tell_tags(consumer, ask_tags(consumer));
+    expect_tags("{\"tags\":[\"B||C\"],\"early\":false}");
+    harness_disconnect(consumer);
+    scene_advance(PAUSE_MS);
+    assert_string_equal(trail()->filters[1].expression, "B||C");
+}
+
+TEST(a_silent_go_consumer_delays_the_response_by_a_second)
+{
+    struct harness_pipe *consumer = deploy();
+    consumer->from_go = true;
+    announce_from(consumer, SUBSCRIPTION("A", 1), PAUSE_MS);
+    int32_t opaque = ask_tags(consumer);
+    assert_false(harness_receive(scene.client, &(struct command){0}));
+    scene_advance(1100);
+    expect_tags("{\"tags\":[],\"early\":false}");
+    tell_tags(consumer, opaque);
+    scene_advance(PAUSE_MS);
+    assert_false(harness_receive(scene.client, &(struct command){0}));
+    assert_string_equal(trail()->filters[1].expression, "B||C");
+    assert_true(ask_tags(consumer) >= 0);
+    harness_disconnect(consumer);
+    expect_tags("{\"tags\":[],\"early\":false}");
 }
 
 TEST(tags_of_an_older_member_that_cannot_be_read_are_an_unknown_filter)
@@ -430,6 +625,16 @@ int main(void)
         CASE(a_consumer_that_does_not_tell_its_tags_is_asked_once),
         CASE(a_pull_that_has_changed_nodes_keeps_the_recorded_filter),
         CASE(the_tags_of_a_member_that_was_not_replaced_yet_stay_in_use),
+        CASE(a_heartbeat_replaces_the_filter_and_the_old_one_ends_after_a_minute),
+        CASE(a_filter_stays_in_use_while_its_member_is_silent_and_a_minute_longer),
+        CASE(a_filter_stays_in_use_while_rare_heartbeats_name_it),
+        CASE(time_without_this_leader_ends_no_filter),
+        CASE(a_forgotten_filter_ends_with_the_others),
+        CASE(a_pull_that_is_held_for_long_puts_its_filter_in_use_again),
+        CASE(a_pop_that_is_held_for_long_puts_its_filter_in_use_again),
+        CASE(a_filter_that_is_not_valid_is_not_recorded),
+        CASE(only_go_consumers_are_asked_for_their_tags_and_the_trail_keeps_them),
+        CASE(a_silent_go_consumer_delays_the_response_by_a_second),
         CASE(tags_of_an_older_member_that_cannot_be_read_are_an_unknown_filter),
         CASE(the_same_tags_in_another_spelling_are_the_same_filter),
         CASE(a_star_that_clients_take_for_a_tag_is_an_unknown_filter),
