@@ -1,6 +1,8 @@
 #include "tests/sim/cluster/sim_resets.h"
 
+#include "broker/core/backlogs/backlogs.h"
 #include "broker/host/group_internal.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "common/remoting/codes.h"
 #include "tests/sim/cluster/sim_ledger.h"
 #include "tests/sim/cluster/sim_nodes.h"
@@ -19,6 +21,7 @@ struct consumer {
     int64_t next;     /* To pull. */
     int64_t finished; /* What it commits. */
     bool is_job;      /* A pull consumer, whose pulls carry no commit. */
+    bool is_old;      /* It has another filter than its successors, which passes the same. */
 };
 
 static struct {
@@ -58,17 +61,19 @@ static bool call(struct consumer *consumer, unsigned id, int32_t code)
                        "\"messageModel\":\"CLUSTERING\",\"consumeType\":\"%s\"}]}",
                        story.group, consumer->is_job ? "CONSUME_ACTIVELY" : "CONSUME_POP");
     }
-    const struct raftmq_property fields[] = {{"topic", STORY_TOPIC},
-                                             {"consumerGroup", story.group},
-                                             {"group", story.group},
-                                             {"queueId", "0"},
-                                             {"commitOffset", finished},
-                                             {"queueOffset", next},
-                                             {"offset", next},
-                                             {"timestamp", "0"},
-                                             {"subscription", "*"},
-                                             {"maxMsgNums", "4"},
-                                             {"sysFlag", consumer->is_job ? "4" : "5"}};
+    const struct raftmq_property fields[] = {
+        {"topic", STORY_TOPIC},
+        {"consumerGroup", story.group},
+        {"group", story.group},
+        {"queueId", "0"},
+        {"commitOffset", finished},
+        {"queueOffset", next},
+        {"offset", next},
+        {"timestamp", "0"},
+        {"subscription", consumer->is_old ? "absent IS NULL" : "*"},
+        {"expressionType", consumer->is_old ? "SQL92" : "TAG"},
+        {"maxMsgNums", "4"},
+        {"sysFlag", consumer->is_job ? "4" : "5"}};
     struct raftmq_response *response = story_call(
         consumer->client, id, 0, code, fields, sizeof fields / sizeof fields[0], slice_text(body));
     story_follow_offset(response, &consumer->next);
@@ -133,7 +138,8 @@ static void play_round(unsigned round, struct raftmq_client *tool)
 {
     story.reset_index = 0;
     (void)snprintf(story.group, sizeof story.group, "G%u", round);
-    struct consumer hung = {story_client_new(), .finished = (int64_t)sim_draw(SIM_LOAD, MESSAGES)};
+    struct consumer hung = {story_client_new(), .finished = (int64_t)sim_draw(SIM_LOAD, MESSAGES),
+                            .is_old = round % 2 == 0};
     hung.next = (int64_t)sim_between(SIM_LOAD, (uint64_t)hung.finished, MESSAGES - 1);
     while (!commit(&hung)) {
         sim_sleep(STEP_US);
@@ -193,6 +199,21 @@ static void check_progress(unsigned round)
     }
 }
 
+static void check_filters(unsigned round)
+{
+    (void)snprintf(story.group, sizeof story.group, "G%u", round);
+    for (size_t node = 0; node < sim_node_count(); node++) {
+        const struct broker *broker = sim_node_broker(node, 0);
+        const struct subscription_row *row =
+            broker == NULL
+                ? NULL
+                : trail_row_find(broker->machine, slice_text(story.group), slice_text(STORY_TOPIC));
+        if (row != NULL && trail_replaced_ms(&row->trail) != 0) {
+            sim_violation("progress", "a replaced filter of %s stays in use", story.group);
+        }
+    }
+}
+
 static void client_main(void *unused)
 {
     (void)unused;
@@ -211,6 +232,10 @@ static void client_main(void *unused)
     sim_sleep(UINT64_C(5) * SIM_SECOND); // The last node returns.
     for (unsigned round = 0; round < ROUNDS; round++) {
         check_progress(round);
+    }
+    sim_sleep((FILTER_LINGERS_MS * (uint64_t)SIM_MS) + (UINT64_C(15) * SIM_SECOND));
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        check_filters(round);
     }
     story.phase = STORY_ENDED;
     sim_process_die(SIM_EXIT);
