@@ -12,7 +12,7 @@
 
 enum {
     PAUSE_MS = 60 * 1000 /* After a LAPSE that has had no effect. */,
-    REPEAT_MS = 5000 /* After an END_FILTERS that may be under way. */,
+    UNDER_WAY_MS = 5000 /* For so long, an operation may be proposed and not applied. */,
     OPERATION_SIZE_ABOUT = 64
 };
 
@@ -68,11 +68,12 @@ static void end_filters_if_due(struct broker *broker, struct subscription_row *r
     if (quiet_ms < FILTER_LINGERS_MS) {
         return;
     }
-    if (has_silent_member(broker, row->group, now_ms - quiet_ms)) {
+    if (has_silent_member(broker, row->group, now_ms - quiet_ms + UNDER_WAY_MS)) {
         row->doubted_ms = now_ms;
     }
     struct buf *entry;
-    if (now_ms - row->doubted_ms >= FILTER_LINGERS_MS && now_ms - row->proposed_ms >= REPEAT_MS &&
+    if (now_ms - row->doubted_ms >= FILTER_LINGERS_MS &&
+        now_ms - row->proposed_ms >= UNDER_WAY_MS &&
         proposer_begin(&broker->proposer, OPERATION_SIZE_ABOUT + row->node.key.size, &entry) ==
             STATUS_OK) {
         row->proposed_ms = now_ms;

@@ -255,7 +255,11 @@ static enum status serve(struct broker *broker, struct request *request, enum po
         serving_note(broker, header->group, header->topic);
     }
     const struct queue *any = machine_queue_find(broker->machine, header->topic, 0);
-    if (purpose == POP_TO_TAKE && any != NULL && !topic_is_retry(header->topic)) {
+    // An idle consumer may send only notifications, and not all of those name its filter.
+    bool has_filter =
+        purpose == POP_TO_TAKE ||
+        (purpose == POP_TO_TELL && command_find(request->command, "exp", &(struct slice){0}));
+    if (has_filter && any != NULL && !topic_is_retry(header->topic)) {
         serving_note_fetch(broker, header->group, any, pop.filter, -1);
     }
     pop_watch_admit(broker, request->command, header->poll_ms, &pop);

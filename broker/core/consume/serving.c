@@ -181,8 +181,9 @@ void serving_note_offer(struct broker *broker, const struct client_group *member
     struct subscription_row *row = trail_row_find(broker->machine, group, offer->topic);
     bool dissents =
         known->filter != NULL && !slice_equals_text(fetch.expression, known->filter->expression);
-    bool disputes = dissents || (row != NULL && row->trail.filter_count > 0 &&
-                                 !trail_has_filter(row, false, fetch.expression));
+    bool disputes = row != NULL && row->trail.filter_count > 0
+                        ? !trail_has_filter(row, false, fetch.expression)
+                        : dissents;
     if (disputes && row != NULL) {
         row->disputed_ms = clock_monotonic_ms(broker->ports->clock);
     }

@@ -31,11 +31,12 @@ struct subscription_row {
     bool muted;  /* The operator knows of this absence, so its losses go to `missed`. */
     struct missed missed;
     struct trail trail;
-    /* These are this replica's own, and apply never reads them. All but the first are monotonic. */
+    /* These are this replica's own, and apply never reads them. All but the first are by its
+     * monotonic clock. */
     uint64_t seen_ms;     /* When it last saw a consumer. */
     uint64_t proposed_ms; /* When it last proposed a change. */
     uint64_t disputed_ms; /* When a push consumer last named other tags than the present filter. */
-    uint64_t doubted_ms;  /* When it last found one that had told no tags since a change. */
+    uint64_t doubted_ms;  /* When it last found a push consumer that may have a replaced one. */
     /* private from here */
     bool begun; /* Otherwise the row has only a trail. */
     struct list dirty;
