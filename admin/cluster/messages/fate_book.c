@@ -29,6 +29,7 @@ struct page {
     const struct broker_data *broker;
     json_t *trails[SHELVES]; /* NULL without that topic. */
     bool filled[SHELVES];
+    bool has_tags;      /* Those that its consumers have now. */
     atomic_bool silent; /* It is not asked again, since each request would wait for its timeout. */
 };
 
@@ -266,10 +267,18 @@ static void ask_consumers(struct reading *reading)
     enum { EARLY_MS = 11000 /* Go samples its rates every 10 s. */, PAUSE_US = 1000 * 1000 };
     struct fate_book *book = reading->book;
     uint64_t until_ms = clock_monotonic_ms(clock_system()) + EARLY_MS;
-    for (struct page *page = book->pages; page < book->pages + book->scope.broker_count; page++) {
-        while (!add_present_tags(reading, page) && clock_monotonic_ms(clock_system()) < until_ms) {
-            usleep(PAUSE_US);
+    for (;;) {
+        bool is_last = clock_monotonic_ms(clock_system()) >= until_ms;
+        bool all = true;
+        for (struct page *page = book->pages; page < book->pages + book->scope.broker_count;
+             page++) {
+            page->has_tags = page->has_tags || add_present_tags(reading, page);
+            all &= page->has_tags;
         }
+        if (all || is_last) {
+            return;
+        }
+        usleep(PAUSE_US);
     }
 }
 

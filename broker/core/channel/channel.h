@@ -23,7 +23,7 @@ enum {
     REMOTE_CHANNELS_MAX = 65536, /* Behind one forwarding replica. */
     CLIENT_GROUPS_MAX = 65536,
     MEMBERSHIPS_PER_CHANNEL_MAX = 4096,
-    MEMBERSHIPS_MAX = 512 * 1024, /* Of all channels, 360 bytes each. */
+    MEMBERSHIPS_MAX = 512 * 1024, /* Of all channels, 370 bytes each. */
     SUBSCRIPTIONS_PER_GROUP_MAX = 1024,
     SUBSCRIPTIONS_SIZE_MAX = 64 * 1024 * 1024, /* Bytes, of all groups: some 130,000 by tags. */
     HEARTBEAT_KEPT_MAX = 64 * 1024,
@@ -136,6 +136,7 @@ struct membership {
     uint64_t seen_ms;            /* and of the last. */
     bool untold;                 /* A notice found no room, see consumer_notices.c. */
     struct member_habits habits; /* Of a consumer. */
+    uint64_t asked_ms; /* Since when it owes an answer about its tags (tag_inquiry.h); or 0. */
 };
 
 /* What a consumer group subscribes to: one table per group, the last writer wins. */

@@ -30,6 +30,11 @@ struct inquiry {
     char *expressions[FILTERS_MAX + 1]; /* The last is empty, and stands for all further ones. */
 };
 
+struct question {
+    struct inquiry *inquiry;
+    uint64_t channel_id;
+};
+
 static void keep(struct inquiry *inquiry, const char *expression)
 {
     expression = inquiry->count < FILTERS_MAX ? expression : "";
@@ -106,7 +111,15 @@ static void end_if_done(struct broker *broker, struct inquiry *inquiry)
 static void on_answered(struct broker *broker, void *context, enum status status,
                         const struct command *answer)
 {
-    struct inquiry *inquiry = context;
+    struct question *question = context;
+    struct inquiry *inquiry = question->inquiry;
+    const struct channel *channel = channels_find(&broker->channels, question->channel_id);
+    const struct client_group *members =
+        channel == NULL ? NULL : channel_consumes_in(channel, name_slice(&inquiry->group));
+    free(question);
+    if (status == STATUS_OK && members != NULL) {
+        channel_membership(channel, members)->asked_ms = 0;
+    }
     if (status == STATUS_OK && running_info_is_usable(answer)) {
         // Go cannot encode its report while one of its rates has only one sample.
         inquiry->is_early |= answer->body.size == 0;
@@ -117,20 +130,25 @@ static void on_answered(struct broker *broker, void *context, enum status status
     end_if_done(broker, inquiry);
 }
 
-static void ask(struct broker *broker, struct inquiry *inquiry, const struct client_group *members)
+static void ask(struct broker *broker, struct inquiry *inquiry, struct membership *member)
 {
-    size_t count;
-    struct membership **clients = client_group_clients(members, &count);
-    for (size_t i = 0; i < count; i++) {
-        struct channel *channel = clients[i]->channel;
-        if (channel->language == LANGUAGE_GO && clients[i]->habits.mode == CONSUMES_BY_PUSH &&
-            running_info_call(broker, channel, name_slice(&inquiry->group), on_answered, inquiry) ==
-                STATUS_OK) {
-            broker->consume->tag_inquiries.calls++;
-            inquiry->calls++;
-        }
+    uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
+    bool owes = member->asked_ms > member->seen_ms;
+    // A trace makes many inquiries, and a dead host must not delay each.
+    if (member->channel->language != LANGUAGE_GO || member->habits.mode != CONSUMES_BY_PUSH ||
+        (owes && now_ms - member->asked_ms >= INQUIRY_HOLD_MS)) {
+        return;
     }
-    free((void *)clients);
+    struct question *question = mem_alloc(sizeof *question);
+    *question = (struct question){inquiry, member->channel->id};
+    if (running_info_call(broker, member->channel, name_slice(&inquiry->group), on_answered,
+                          question) != STATUS_OK) {
+        free(question);
+        return;
+    }
+    member->asked_ms = owes ? member->asked_ms : now_ms;
+    broker->consume->tag_inquiries.calls++;
+    inquiry->calls++;
 }
 
 enum status process_ask_tags(struct broker *broker, struct request *request)
@@ -152,9 +170,12 @@ enum status process_ask_tags(struct broker *broker, struct request *request)
     *inquiry = asked;
     list_append(&broker->consume->tag_inquiries.waiting, &inquiry->link);
     const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
-    if (members != NULL) {
-        ask(broker, inquiry, members);
+    size_t count = 0;
+    struct membership **clients = members == NULL ? NULL : client_group_clients(members, &count);
+    for (size_t i = 0; i < count; i++) {
+        ask(broker, inquiry, clients[i]);
     }
+    free((void *)clients);
     end_if_done(broker, inquiry);
     return STATUS_PENDING;
 }

@@ -415,6 +415,34 @@ TEST(a_pop_that_is_held_for_long_puts_its_filter_in_use_again)
     outlast(old);
 }
 
+TEST(a_withdrawn_instance_leaves_no_filter_in_use)
+{
+    struct harness_pipe *canary = deploy();
+    announce(SUBSCRIPTION("A||B", 2), PAUSE_MS);
+    announce_from(canary, SUBSCRIPTION("A", 3), PAUSE_MS);
+    harness_disconnect(canary);
+    pull("1", "A||B"); // Its version stays the highest, but requests bring their own filter.
+    beat(3);
+    assert_false(old_filter_is_in_use());
+}
+
+static void await_messages(const char *field, const char *tags)
+{
+    harness_send(scene.client, REQUEST_NOTIFICATION, 1, 0, NO_BODY, "consumerGroup", "G", "topic",
+                 "T", "queueId", "0", "pollTime", "0", "bornTime", "0", field, tags, NULL);
+    scene_response(0);
+    scene_advance(PAUSE_MS);
+}
+
+TEST(a_consumer_that_only_awaits_messages_tells_its_filter)
+{
+    harness_disconnect(deploy());
+    await_messages("unused", "");
+    assert_int_equal(trail()->filter_count, 1);
+    await_messages("exp", "A||B");
+    assert_true(old_filter_is_in_use());
+}
+
 TEST(a_filter_that_is_not_valid_is_not_recorded)
 {
     harness_disconnect(deploy());
@@ -461,7 +489,7 @@ TEST(only_go_consumers_are_asked_for_their_tags_and_the_trail_keeps_them)
     assert_string_equal(trail()->filters[1].expression, "B||C");
 }
 
-TEST(a_silent_go_consumer_delays_the_response_by_a_second)
+TEST(a_silent_go_consumer_delays_one_response_by_a_second)
 {
     struct harness_pipe *consumer = deploy();
     consumer->from_go = true;
@@ -470,10 +498,18 @@ TEST(a_silent_go_consumer_delays_the_response_by_a_second)
     assert_false(harness_receive(scene.client, &(struct command){0}));
     scene_advance(1100);
     expect_tags("{\"tags\":[],\"early\":false}");
+    assert_int_equal(ask_tags(consumer), -1);
+    expect_tags("{\"tags\":[],\"early\":false}");
     tell_tags(consumer, opaque);
     scene_advance(PAUSE_MS);
     assert_false(harness_receive(scene.client, &(struct command){0}));
     assert_string_equal(trail()->filters[1].expression, "B||C");
+    assert_true(ask_tags(consumer) >= 0);
+    scene_advance(CLIENT_CALL_TIMEOUT_MS + PAUSE_MS);
+    scene_response(0);
+    assert_int_equal(ask_tags(consumer), -1);
+    scene_response(0);
+    announce_from(consumer, SUBSCRIPTION("A", 1), PAUSE_MS);
     assert_true(ask_tags(consumer) >= 0);
     harness_disconnect(consumer);
     expect_tags("{\"tags\":[],\"early\":false}");
@@ -632,9 +668,11 @@ int main(void)
         CASE(a_forgotten_filter_ends_with_the_others),
         CASE(a_pull_that_is_held_for_long_puts_its_filter_in_use_again),
         CASE(a_pop_that_is_held_for_long_puts_its_filter_in_use_again),
+        CASE(a_withdrawn_instance_leaves_no_filter_in_use),
+        CASE(a_consumer_that_only_awaits_messages_tells_its_filter),
         CASE(a_filter_that_is_not_valid_is_not_recorded),
         CASE(only_go_consumers_are_asked_for_their_tags_and_the_trail_keeps_them),
-        CASE(a_silent_go_consumer_delays_the_response_by_a_second),
+        CASE(a_silent_go_consumer_delays_one_response_by_a_second),
         CASE(tags_of_an_older_member_that_cannot_be_read_are_an_unknown_filter),
         CASE(the_same_tags_in_another_spelling_are_the_same_filter),
         CASE(a_star_that_clients_take_for_a_tag_is_an_unknown_filter),
