@@ -105,6 +105,7 @@ raftmq_unit_test(broker/core/stats/meters SOURCES ${POP_FIXTURE} LINK raftmq_cor
 raftmq_unit_test(broker/core/stats/lag_history LINK raftmq_core)
 raftmq_unit_test(broker/core/stats/timeline LINK raftmq_core)
 raftmq_unit_test(broker/core/channel/client_calls SOURCES ${HARNESS} LINK raftmq_core)
+raftmq_unit_test(broker/mirror/log_read SOURCES ${HARNESS} LINK raftmq_core)
 foreach(name tools admin_requests)
   raftmq_unit_test(broker/core/manage/${name} LINK raftmq_core
                    SOURCES ${HARNESS} ${CMAKE_SOURCE_DIR}/tests/support/comparison_count.c)

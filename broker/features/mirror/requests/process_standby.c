@@ -17,6 +17,9 @@ static enum status serve(struct broker *broker, struct request *request,
     if (call.action == 0) {
         return STATUS_OK;
     }
+    if (last_action == STANDBY_IMAGE && machine_lineage_id(broker->machine) == 0) {
+        return request_fail(request, STATUS_BUSY, "the group has not logged its lineage yet");
+    }
     call.size = call.size == 0 || call.size > STANDBY_PIECE_MAX ? STANDBY_PIECE_MAX : call.size;
     return broker->ports->standby == NULL
                ? STATUS_NOT_SUPPORTED
@@ -44,8 +47,7 @@ enum status process_log_read(struct broker *broker, struct request *request)
         return request_fail(request, STATUS_MIRRORING, "%s is a mirror itself",
                             broker->group->name.text);
     }
-    return machine_lineage_id(broker->machine) == 0 ? STATUS_BUSY
-                                                    : serve(broker, request, STANDBY_IMAGE);
+    return serve(broker, request, STANDBY_IMAGE);
 }
 
 enum status process_standby(struct broker *broker, struct request *request)
