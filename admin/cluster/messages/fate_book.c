@@ -264,7 +264,8 @@ static bool add_present_tags(struct reading *reading, struct page *page)
  * progress, which then has passed no message under later tags. */
 static void ask_consumers(struct reading *reading)
 {
-    enum { EARLY_MS = 11000 /* Go samples its rates every 10 s. */, PAUSE_US = 1000 * 1000 };
+    // The Go client cannot report between the first two samples of its statistics, 10 s apart.
+    enum { EARLY_MS = 11000, PAUSE_US = 1000 * 1000 };
     struct fate_book *book = reading->book;
     uint64_t until_ms = clock_monotonic_ms(clock_system()) + EARLY_MS;
     for (;;) {

@@ -121,7 +121,7 @@ static void on_answered(struct broker *broker, void *context, enum status status
         channel_membership(channel, members)->asked_ms = 0;
     }
     if (status == STATUS_OK && running_info_is_usable(answer)) {
-        // Go cannot encode its report while one of its rates has only one sample.
+        // The Go client sends an empty report while one of its statistics has only one sample.
         inquiry->is_early |= answer->body.size == 0;
         learn(broker, inquiry, answer->body);
     }
