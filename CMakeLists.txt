@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25...4.4) # Debian 12 has CMake 3.25.
-project(raftmq VERSION 0.8.0 LANGUAGES C)
+project(raftmq VERSION 0.9.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)

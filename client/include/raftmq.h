@@ -56,7 +56,7 @@ struct raftmq_error {
 /* Name of a status, "TIMED_OUT"; static text. */
 RAFTMQ_API const char *raftmq_status_name(enum raftmq_status status);
 
-/* Version of this library, such as "0.8.0"; static text. */
+/* Version of this library, such as "0.9.0"; static text. */
 RAFTMQ_API const char *raftmq_version(void);
 
 /* ---- Client ---------------------------------------------------------------------------------- */

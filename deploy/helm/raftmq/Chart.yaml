@@ -2,6 +2,6 @@ apiVersion: v2
 name: raftmq
 description: A Raft-replicated message broker for Apache RocketMQ clients
 type: application
-version: 0.8.0
-appVersion: 0.8.0
+version: 0.9.0
+appVersion: 0.9.0
 kubeVersion: ">=1.29.0-0"

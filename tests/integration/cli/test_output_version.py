@@ -42,7 +42,7 @@ def test_the_fourth_column_of_the_group_list_is_the_lag(rows, version):
                                                      ["22", "yes", "16", "no"])
 
 
-@pytest.mark.parametrize("version", ["", "0.6", "0.7", "0.8"])
+@pytest.mark.parametrize("version", ["", "0.6", "0.7", "0.8", "0.9"])
 def test_from_release_0_6_on_it_is_the_fifth(rows, version):
     assert rows(version, "group list")[1][:5:4] == ["billing", "22"]
 

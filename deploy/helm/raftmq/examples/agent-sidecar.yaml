@@ -17,7 +17,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: raftmq-agent
-          image: raftmq:0.8.0
+          image: raftmq:0.9.0
           restartPolicy: Always
           command: [raftmq, agent]
           args: ["--namesrv=$(NAMESRV_ADDR)", "--grpc=$(GRPC_NODES)", "--http-listen=[::]:9881"]
