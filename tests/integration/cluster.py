@@ -24,7 +24,7 @@ STATUS = 7100
 TRANSFER = 7101
 TOPOLOGY = 7170
 METADATA_GROUP = "raftmq.metadata"
-FEATURE_LEVEL = 8  # The highest that this build supports.
+FEATURE_LEVEL = 9  # The highest that this build supports.
 
 
 class NotInTime(AssertionError):

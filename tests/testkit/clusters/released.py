@@ -12,7 +12,7 @@ from tests.testkit.paths import ROOT
 
 # By highest feature level.
 COMMITS = {1: "8336e08", 2: "e31ba23", 3: "f6ce636", 4: "aab3366f", 5: "2936b4d9", 6: "5a9900d8",
-           7: "00f838f9"}
+           7: "00f838f9", 8: "b36e1631"}
 
 
 def adapt_to_rocksdb(source):
