@@ -122,7 +122,7 @@ LEAST_OF_MIXED = list(dict.fromkeys(
      "sends given up at frozen nodes", "seeds with --sparing",
      "seeds with --level-1", "seeds with --level-2", "seeds with --level-3",
      "seeds with --level-4", "seeds with --level-5", "seeds with --level-6",
-     "seeds with --level-7"]))
+     "seeds with --level-7", "seeds with --level-8"]))
 # At most four in a hundred mixed seeds have one of these, so it takes 3,000 to be sure.
 RARE_IN_MIXED = {
     "moves reverted", "groups retired", "replicas moved", "operations canceled", "groups added",

@@ -16,6 +16,8 @@ static const struct {
 
 #define SCRIPTED (SIM_WITH(MIRROR) | SIM_WITH(LINEAGES) | SIM_WITH(NAMES))
 #define BELOW_3 (SIM_WITH(LEVEL_1) | SIM_WITH(LEVEL_2))
+/* The levels' bits are adjacent, so the difference has those of all lower levels. */
+#define ONE_LEVEL(name) {SIM_WITH(name) - SIM_WITH(LEVEL_1), SIM_WITH(name), "a run has one level"}
 
 /* Every combination that no seed runs: any feature of `these` with any of `those`. The faults,
  * clients and settings that a plan leaves out are in sim_exclusions.c. */
@@ -24,15 +26,13 @@ static const struct {
     uint32_t those;
     const char *reason;
 } exclusions[] = {
-    {SIM_WITH(LEVEL_1), SIM_WITH(LEVEL_2) | SIM_WITH(LEVEL_3), "a run is held at one level"},
-    {SIM_WITH(LEVEL_2), SIM_WITH(LEVEL_3), "a run is held at one level"},
-    {BELOW_3 | SIM_WITH(LEVEL_3), SIM_WITH(LEVEL_4), "a run is held at one level"},
-    {BELOW_3 | SIM_WITH(LEVEL_3) | SIM_WITH(LEVEL_4), SIM_WITH(LEVEL_5),
-     "a run is held at one level"},
-    {BELOW_3 | SIM_WITH(LEVEL_3) | SIM_WITH(LEVEL_4) | SIM_WITH(LEVEL_5), SIM_WITH(LEVEL_6),
-     "a run is held at one level"},
-    {BELOW_3 | SIM_WITH(LEVEL_3) | SIM_WITH(LEVEL_4) | SIM_WITH(LEVEL_5) | SIM_WITH(LEVEL_6),
-     SIM_WITH(LEVEL_7), "a run is held at one level"},
+    ONE_LEVEL(LEVEL_2),
+    ONE_LEVEL(LEVEL_3),
+    ONE_LEVEL(LEVEL_4),
+    ONE_LEVEL(LEVEL_5),
+    ONE_LEVEL(LEVEL_6),
+    ONE_LEVEL(LEVEL_7),
+    ONE_LEVEL(LEVEL_8),
     {BELOW_3, SIM_WITH(OPERATIONS) | SIM_WITH(MIRROR), "operations and mirrors need level 3"},
     {BELOW_3 | SIM_WITH(LEVEL_3), SIM_WITH(LINEAGES) | SIM_WITH(NAMES),
      "lineages and names need level 4"},

@@ -28,6 +28,7 @@
     X(LEVEL_5, "--level-5", 12)                                                                    \
     X(LEVEL_6, "--level-6", 12)                                                                    \
     X(LEVEL_7, "--level-7", 12)                                                                    \
+    X(LEVEL_8, "--level-8", 12)                                                                    \
     X(LIGHT, "--light", 90)                                                                        \
     X(GLACIAL, "--glacial", 0)                                                                     \
     X(SETTLING, "--settling", 0)                                                                   \
