@@ -77,8 +77,6 @@ static const struct family {
      "Messages deleted early because disks were full (replicated)."},
     {"raftmq_spared_bytes", LEADER, NUMBER, AT(work.spared_bytes),
      "Estimated size of the unfinished messages that are kept beyond the retention."},
-    {"raftmq_spared_limit_bytes", LEADER, NUMBER, AT(work.spared_limit_bytes),
-     "Space for unfinished work; 0 if retention spares none."},
     {"raftmq_history_packs", LEADER, NUMBER, AT(packs.packs), "Packs of history."},
     {"raftmq_history_store_bytes", LEADER, NUMBER, AT(packs.store_bytes),
      "Size of the packs in each replica's store."},
@@ -210,6 +208,12 @@ static const struct named_family {
      "When retention can delete the first of a group's work that is at risk; 0 if none is."},
     {"raftmq_group_unfinished_lost", METER_UNFINISHED, METERED_LOST,
      "A group's lost messages or transactions that no operator has dismissed."},
+    {"raftmq_oldest_owed_age_seconds", METER_OWED, METERED_OWED_AGE,
+     "Age of the oldest message that a consumer group has yet to finish; 0 if there is none."},
+    {"raftmq_backlog_disk_full_timestamp_seconds", METER_OWED, METERED_FULL_TIME,
+     "About when a large backlog leaves no space for sends; 0 unless that is near."},
+    {"raftmq_backlog_stops_topic", METER_OWED, METERED_STOPS,
+     "1 if sends to the topic are rejected because this backlog fills the disks."},
 };
 
 struct scrape {

@@ -47,15 +47,14 @@ static void populate(struct harness *harness, struct harness_pipe *client, unsig
     }
 }
 
-static void measure(unsigned groups, bool fits)
+static void measure(unsigned groups, bool spares)
 {
     struct harness *harness = harness_new(1);
     struct harness_replica *leader = harness_leader(harness);
     struct harness_pipe *client = harness_connect(leader, 5000);
     populate(harness, client, groups);
-    leader->settings.spare_ms = UINT32_MAX;
+    leader->settings.spare_ms = spares ? UINT32_MAX : 0;
     leader->settings.log_size_max = SEGMENT_SIZE;
-    leader->storage.disk_total = leader->storage.disk_available = fits ? UINT32_MAX : 100;
     double began_ms = processor_ms();
     double longest_ms = 0;
     for (unsigned turns = leader->turns_wanted; machine_cut_done(leader->machine).position == 0;) {
@@ -74,9 +73,9 @@ static void measure(unsigned groups, bool fits)
         longest_ms = step_ms > longest_ms ? step_ms : longest_ms;
     }
     assert_int_equal(machine_lost_total(leader->machine, WORK_MESSAGES),
-                     fits ? 0 : groups * QUEUES);
+                     spares ? 0 : groups * QUEUES);
     printf("%5u groups, %-6s: %5.1f ms in all, longest turn %4.1f ms\n", groups,
-           fits ? "spared" : "lost", processor_ms() - began_ms, longest_ms);
+           spares ? "spared" : "lost", processor_ms() - began_ms, longest_ms);
     harness_disconnect(client);
     harness_free(harness);
 }

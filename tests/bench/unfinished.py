@@ -19,47 +19,39 @@ from tests.testkit.sizes import MIB, SEGMENT, total_size
 
 GROUP = "broker-a"
 LOG_SEGMENTS = 8
-# A hundredth of this disk is less than the log, so a forgotten group's backlog does not fit.
 CAPACITY = 20_000 * MIB
 TRIMMING = {"logSizeMax": LOG_SEGMENTS * SEGMENT, "electionTimeoutMs": 1000}
-SPARING = {**TRIMMING, "unfinishedReservedTimeMs": "30d", "unfinishedDiskRatio": 1}
 
 
 def load(cluster: Cluster) -> Any:
     return result(begin(cluster, "send", "Busy", connections=4, depth=32, seconds=3, warm_up=0))
 
 
-def prepare(cluster: Cluster, forgotten: int) -> None:
+def prepare(cluster: Cluster) -> None:
     for disk in cluster.disks.values():
         disk.capacity = CAPACITY
     cluster.wait_ready()
     cluster.create_topic("Busy")
-    with cluster.connect(GROUP) as leader:
-        for number in range(forgotten):
-            commit_offset(leader, f"forgotten-{number}", "Busy", 0)
     while cluster.field(1, "logFirstPosition") < SEGMENT:
         load(cluster)
 
 
 def sends(folder: str, turn_count: int) -> None:
-    for forgotten in 0, 100:
-        other = Cluster(groups=1, disk_faults=True, settings=TRIMMING)
-        other.broker_program = os.path.join(folder, "raftmq-broker")
-        other.level = 6
-        with Cluster(groups=1, disk_faults=True, settings=SPARING) as ours, other:
-            prepare(ours, forgotten)
-            prepare(other, forgotten)
-            with Turns(ours, other) as turns:
-                pairs = turns.pairs(turn_count, load)
-        compare(f"{forgotten} forgotten groups, sends a second",
-                [(a["messagesPerSecond"], b["messagesPerSecond"]) for a, b in pairs])
-        compare(f"{forgotten} forgotten groups, p99 in ms",
-                [(a["latencyMs"]["p99"], b["latencyMs"]["p99"]) for a, b in pairs])
+    other = Cluster(groups=1, disk_faults=True, settings=TRIMMING)
+    other.broker_program = os.path.join(folder, "raftmq-broker")
+    other.level = 6
+    with Cluster(groups=1, disk_faults=True, settings=TRIMMING) as ours, other:
+        prepare(ours)
+        prepare(other)
+        with Turns(ours, other) as turns:
+            pairs = turns.pairs(turn_count, load)
+    compare("sends a second", [(a["messagesPerSecond"], b["messagesPerSecond"]) for a, b in pairs])
+    compare("p99 in ms", [(a["latencyMs"]["p99"], b["latencyMs"]["p99"]) for a, b in pairs])
 
 
 def disk_use() -> None:
     count, size = 10_000, 1024
-    with Cluster(nodes=1, groups=1, settings=SPARING) as cluster:
+    with Cluster(nodes=1, groups=1, settings=TRIMMING) as cluster:
         cluster.wait_ready()
         cluster.create_topic("Pay")
         cluster.create_topic("Busy")

@@ -111,7 +111,7 @@ LEAST_OF_HISTORY = ["messages packed", "messages discarded", "messages read from
                     "segments cut", "nodes killed"]
 LEAST_OF_SPARING = ["messages spared", "spared and finished", "nodes killed"]
 LEAST_OF_LOSSES = ["expired halves relocated", "lost by age", "lost by spare time",
-                   "lost by spare space", "lost retries", "lost dead letters",
+                   "topics stopped", "lost retries", "lost dead letters",
                    "subscriptions lapsed", "returns after a lapse"]
 # A sample of 400 mixed seeds must have all of these, except the rare ones.
 LEAST_OF_MIXED = list(dict.fromkeys(

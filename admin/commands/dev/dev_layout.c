@@ -103,7 +103,6 @@ static void put_node_settings(const struct dev_options *options, int node, struc
     // nearly full for other reasons.
     buf_printf(out, "-sportStep=%d%c-scleanFileForciblyEnable=false%c", GROUP_PORT_STEP, 0, 0);
     buf_printf(out, "-smetadataPortOffset=%d%c", METADATA_PORT_OFFSET, 0);
-    buf_printf(out, "-sinitialUnfinishedReservedTimeMs=30d%c", 0);
     buf_printf(out, "-sgrpcServerPort=%d%c", dev_grpc_port(options, node), 0);
     buf_printf(out, "--dev-clock%c", 0); // A laptop sleeps.
     if (options->credentials != NULL) {

@@ -194,8 +194,8 @@ const struct cli_command loss_commands[] = {
         .summary = "List the unfinished work that retention has deleted",
         .notes =
             "RULE is age (fileReservedTime), size (logSizeMax), disk (full disks), topic (its\n"
-            "own retention), spare-time (unfinishedReservedTimeMs) or spare-space\n"
-            "(unfinishedDiskRatio). A loss is not AWAITED, and raises no finding, if its\n"
+            "own retention), spare-time (unfinishedReservedTimeMs) or, in records from before\n"
+            "release 0.9, spare-space. A loss is not AWAITED, and raises no finding, if its\n"
             "group keeps its offsets elsewhere. The group (others) sums up the\n"
             "losses beyond 1024 records of a kind. `raftmq doctor` gives the remedies.\n",
         .flags = list_flags,

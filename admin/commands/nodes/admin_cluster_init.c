@@ -121,9 +121,6 @@ static void put_broker(const struct plan *plan, size_t self, struct buf *out)
     buf_put_text(out, "\n\nstorePathRootDir=");
     config_escape(slice_text(plan->options->data), out);
     buf_put_text(out, "/broker\ndiskReserveSize=1GiB\n");
-    buf_put_text(out, "\n# Retention spares what consumers and operators have not finished.\n"
-                      "# After the first start: raftmq config set unfinishedReservedTimeMs=...\n"
-                      "initialUnfinishedReservedTimeMs=30d\n");
     if (!plan->options->insecure) {
         buf_put_text(out, "\n# These paths are relative to this file.\n"
                           "clusterKeyPath=" KEY_FILE "\nadminCredentialsPath=" ADMIN_FILE "\n"

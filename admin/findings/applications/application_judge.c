@@ -55,6 +55,8 @@ static const enum finding_code codes[OBSERVATION_KINDS] = {
     SAME(CHECKER_PREMATURE),
     SAME(UNFINISHED_AT_RISK),
     SAME(UNFINISHED_LOST),
+    SAME(BACKLOG_FILLS_DISK),
+    SAME(TOPIC_STOPPED),
     SAME(SUBSCRIPTION_UNSERVED),
     SAME(SUBSCRIPTIONS_ABANDONED),
     SAME(COMMITS_MISSING),
@@ -534,6 +536,13 @@ static void conclude(const struct judge *judge, enum observation_kind kind, json
     note_omitted(judge, kind, code, omitted, findings);
 }
 
+static json_t *(*const work_evidence[OBSERVATION_KINDS])(const json_t *observations) = {
+    [OBSERVED_UNFINISHED_AT_RISK] = evidence_of_risk,
+    [OBSERVED_UNFINISHED_LOST] = evidence_of_loss,
+    [OBSERVED_BACKLOG_FILLS_DISK] = evidence_of_filling,
+    [OBSERVED_TOPIC_STOPPED] = evidence_of_filling,
+};
+
 static void conclude_work(const struct judge *judge, enum observation_kind kind, json_t *findings)
 {
     size_t count = json_object_size(judge->subjects[kind]);
@@ -541,8 +550,7 @@ static void conclude_work(const struct judge *judge, enum observation_kind kind,
     struct ranked *ranks = rank(judge->subjects[kind]);
     for (size_t i = 0; i < shown; i++) {
         finding_add(findings, codes[kind], ranks[i].subject,
-                    kind == OBSERVED_UNFINISHED_LOST ? evidence_of_loss(ranks[i].observations)
-                                                     : evidence_of_risk(ranks[i].observations));
+                    work_evidence[kind](ranks[i].observations));
     }
     free(ranks);
     note_omitted(judge, kind, codes[kind], count - shown, findings);
@@ -565,7 +573,7 @@ void application_judge(const struct application_facts *facts, json_t *findings)
         if (is_denial(kind)) {
             judge.subjects[kind] = split_by_user(judge.subjects[kind]);
         }
-        if (kind == OBSERVED_UNFINISHED_AT_RISK || kind == OBSERVED_UNFINISHED_LOST) {
+        if (work_evidence[kind] != NULL) {
             conclude_work(&judge, kind, findings);
         } else {
             conclude(&judge, kind, judge.subjects[kind], codes[kind], findings);

@@ -77,9 +77,6 @@ static const char *way_to_keep(const json_t *observation)
     if (has_word(observation, "deadlineRule", "topic")) {
         return "byTopic";
     }
-    if (is_set(observation, "lacksSpace")) {
-        return "bySpace";
-    }
     bool advised_helps = json_member_number(observation, "lifeMs") < ADVISED_SPARE_MS;
     return !is_set(observation, "sparing") && advised_helps ? "sparingOff" : "byTime";
 }
@@ -95,6 +92,14 @@ json_t *evidence_of_risk(const json_t *observations)
     flag(evidence, is_set(first, "deadlineForecast") ? "estimated" : "scheduled", ahead);
     flag(evidence, way_to_keep(first), true);
     flag(evidence, "lacksLevel", is_set(first, "lacksLevel") && !is_set(evidence, "byTopic"));
+    return evidence;
+}
+
+json_t *evidence_of_filling(const json_t *observations)
+{
+    json_t *evidence = evidence_of_owner(observations);
+    take(evidence, observations, LOWEST, "fullTime");
+    take(evidence, observations, HIGHEST, "lastServedTime");
     return evidence;
 }
 

@@ -7,6 +7,7 @@
 
 /* Each takes an array of at least one observation, and returns a finding's new evidence. */
 json_t *evidence_of_risk(const json_t *observations);
+json_t *evidence_of_filling(const json_t *observations);
 json_t *evidence_of_loss(const json_t *observations);
 
 #endif

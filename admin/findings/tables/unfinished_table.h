@@ -1,31 +1,40 @@
-/* The table of findings about unfinished work that retention deletes. finding.h explains the
- * columns, and unfinished_evidence.h chooses among the sentences. */
+/* The table of findings about unfinished work that fills the disks, or that retention deletes.
+ * finding.h explains the columns, and unfinished_evidence.h chooses among the sentences. */
 #ifndef ADMIN_FINDINGS_TABLES_UNFINISHED_TABLE_H
 #define ADMIN_FINDINGS_TABLES_UNFINISHED_TABLE_H
 
 // clang-format off
+#define FINISH_OR_GIVE_UP                                                                          \
+    "[Start its consumers, or let them catch up. Only if the group no longer needs this topic, "   \
+    "run `raftmq group unsubscribe {group} {topic}`, or `raftmq group delete {group}` if it "      \
+    "needs none.{ofMessages}][ If the application keeps its offsets elsewhere, as Flink does, "    \
+    "run `raftmq group create {group} -A +offsets.elsewhere=true`.{pulls}][Redeliver them with "   \
+    "`raftmq dlq replay {group} --all`, or discard them with `raftmq dlq purge {group} "           \
+    "--yes`.{ofDeadLetters}]"
+
 #define UNFINISHED_FINDINGS(X)                                                                     \
+    X(TOPIC_STOPPED, "topic-stopped", PROBLEM, "application",                                      \
+      "sends to topic {topic} are rejected on {brokers}, because the backlog of group {group} "    \
+      "fills the disks; unfinished: {count}[; last served: {lastServedTime}]",                     \
+      FINISH_OR_GIVE_UP " More disk space also lets sends resume.")                                \
+    X(BACKLOG_FILLS_DISK, "backlog-fills-disk", WARNING, "application",                            \
+      "the backlog of group {group} in topic {topic} fills the disks by about {fullTime}, and "    \
+      "sends are then rejected; unfinished: {count}[; last served: {lastServedTime}]",             \
+      FINISH_OR_GIVE_UP " Otherwise add disk space.")                                              \
     X(UNFINISHED_AT_RISK, "unfinished-at-risk", WARNING, "application",                            \
       "retention will delete [unconsumed messages{ofMessages}][unresolved dead "                   \
       "letters{ofDeadLetters}][ of group {group}][expired transactions of producer group "         \
       "{producerGroup}][ in topic {topic}][ from {deadlineTime} on{scheduled}][ from about "       \
       "{deadlineTime} on, at the present rate{estimated}][, beginning with its next "              \
       "trim{deadlinePassed}]; unfinished: {count}[; last served: {lastServedTime}]",               \
-      "[Start its consumers, or let them catch up. Only if the group no longer needs this "        \
-      "topic, run `raftmq group unsubscribe {group} {topic}`, or `raftmq group delete "            \
-      "{group}` if it needs none.{ofMessages}][ If the application keeps its offsets "             \
-      "elsewhere, as Flink does, run `raftmq group create {group} -A "                             \
-      "+offsets.elsewhere=true`.{pulls}][Redeliver them with `raftmq dlq replay {group} "          \
-      "--all`, or discard them with `raftmq dlq purge {group} --yes`.{ofDeadLetters}][List "       \
+      FINISH_OR_GIVE_UP "[List "                                                                   \
       "them with `raftmq txn list --state expired -g {producerGroup}`, and resolve each with "     \
       "`raftmq txn commit BROKER:POSITION` or `raftmq txn rollback BROKER:POSITION`.][ To "        \
       "have retention spare unfinished work, run `raftmq config set "                              \
       "unfinishedReservedTimeMs=30d`.{sparingOff}][ To keep them longer, run `raftmq config "      \
       "set unfinishedReservedTimeMs=TIME`.{byTime}][ That needs feature level 7, so upgrade "      \
-      "every node first.{lacksLevel}][ They outgrow the space for unfinished work, so add "        \
-      "disk space or run `raftmq config set unfinishedDiskRatio=PERCENT`.{bySpace}][ The "         \
-      "topic's own retention applies; `raftmq topic create {topic} --retention TIME` changes "     \
-      "it.{byTopic}]")                                                                             \
+      "every node first.{lacksLevel}][ The topic's own retention applies; `raftmq topic create "   \
+      "{topic} --retention TIME` changes it.{byTopic}]")                                           \
     X(UNFINISHED_LOST, "unfinished-lost", WARNING, "application",                                  \
       "retention has deleted [unconsumed messages{ofMessages}][unresolved dead "                   \
       "letters{ofDeadLetters}][ of group {group}][expired transactions of producer group "         \

@@ -1,18 +1,24 @@
 /* Measures backlogs, and applies spare_rule.h to them. */
 #include "broker/core/backlogs/backlog_account.h"
 
-#include "broker/machine/consumers/losses.h"
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/consumers/subscriptions.h"
-#include "broker/machine/retention/log_sizes.h"
 #include "broker/machine/runs/queue_history.h"
 #include "broker/machine/segments/imports.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/min_max.h"
 #include "common/base/scoped.h"
 #include "common/remoting/attributes/reserve_time.h"
+#include "common/remoting/names.h"
 
 #include <stdlib.h>
+
+enum {
+    /* A smaller share of the broker group's part of the disk is not what fills it. */
+    LARGE_DIVISOR = 100,
+    /* The warning comes after this share of the time that it takes to fill the disk. */
+    WARNING_DIVISOR = 3,
+};
 
 struct backlog *account_backlog(struct backlog_account *account, const struct work_owner *owner)
 {
@@ -45,10 +51,9 @@ static struct topic_account *account_topic(struct backlog_account *account,
     if (found == NULL) {
         found = mem_zalloc(sizeof *found + (topic->queue_count * sizeof found->queues[0]));
         found->id = topic->id;
-        found->mean_size = topic_mean_size(topic);
         found->queue_count = topic->queue_count;
         for (uint32_t i = 0; i < found->queue_count; i++) {
-            found->queues[i] = (struct queue_floors){INT64_MAX, INT64_MAX, INT64_MAX, 0};
+            found->queues[i] = (struct queue_floors){INT64_MAX, INT64_MAX, 0};
         }
         map_put(&account->topics, &found->node, slice_of(&found->id, sizeof found->id));
     }
@@ -70,6 +75,7 @@ bool account_shrink(struct backlog_account *account)
     map_close(&account->topics);
     map_close(&account->backlogs);
     buf_close(&account->at_risk);
+    buf_close(&account->filling);
     *account = (struct backlog_account){0};
     return false;
 }
@@ -170,57 +176,44 @@ static void note_oldest(struct machine *machine, const struct queue *queue, int6
         sum->oldest_ms, imported ? run.logged_ms : topic_logged_ms(machine, queue->topic, &entry));
 }
 
-static uint64_t lost_since_giving_way(const struct machine *machine, const struct work_owner *owner)
+/* Whether retention had given up on the group before sparing was the default, and it has not
+ * returned. Lite queues have no subscription, so there a long absence stands for that. */
+static bool is_abandoned(const struct broker *broker, const struct backlog *backlog,
+                         const struct topic_reader *reader)
 {
-    uint64_t count = 0;
-    if (machine_loss_find(machine, owner, LOSS_BY_SPARE_SPACE) == NULL) {
-        return 0;
+    if (backlog->pulls) {
+        return subscription_is_abandoned(reader->subscription);
     }
-    for (enum loss_rule rule = LOSS_BY_AGE; rule <= LOSS_RULE_LAST; rule++) {
-        const struct loss *loss = machine_loss_find(machine, owner, rule);
-        count += loss == NULL ? 0 : loss->count;
-    }
-    return count;
+    uint64_t used_ms = group_last_used_ms(broker->machine, backlog->owner.group);
+    return used_ms != 0 && timekeeper_age_ms(broker, u64_min(used_ms, broker_now_ms(broker))) / 2 >
+                               backlogs_owed_ms(broker, reader->topic);
 }
 
-bool account_measure(struct broker *broker, struct backlog_account *account,
-                     struct backlog *backlog)
+static uint64_t count_owed(const struct queue_floors *floors, const struct queue *queue,
+                           int64_t from)
 {
-    struct machine *machine = broker->machine;
-    const struct work_owner *owner = &backlog->owner;
-    struct topic_reader reader;
-    if (owner->kind == WORK_TRANSACTIONS || !topic_reader_find(machine, owner, &reader)) {
-        return true;
+    int64_t open = i64_min(floors->open, queue->offset_next);
+    int64_t lapsed = i64_min(floors->lapsed_end, open) - i64_max(from, floors->kept);
+    return (uint64_t)(i64_max(0, lapsed) + i64_max(0, queue->offset_next - i64_max(from, open)));
+}
+
+static void add_up(struct backlog_account *account, struct topic_account *sums,
+                   const struct topic *topic)
+{
+    uint64_t mean_size = topic_mean_size(topic);
+    struct owed_sizes sizes = {};
+    for (uint32_t i = 0; i < sums->queue_count; i++) {
+        const struct queue *queue = &topic->queues[i];
+        uint64_t all = count_owed(&sums->queues[i], queue, queue->offset_first);
+        sizes.all += all * mean_size;
+        sizes.trimmed +=
+            (all - count_owed(&sums->queues[i], queue, queue_local_first(queue))) * mean_size;
+        sizes.unpacked += count_owed(&sums->queues[i], queue, queue_packed_end(queue)) * mean_size;
     }
-    struct backlog sum = *backlog;
-    uint64_t span = 0;
-    uint64_t missed = 0;
-    for (uint32_t i = 0; i < reader.topic->queue_count; i++) {
-        const struct queue *queue = &reader.topic->queues[i];
-        int64_t first = first_unfinished(machine, backlog, &reader, queue);
-        if (first < queue->offset_next) {
-            span += (uint64_t)i64_max(
-                1, i64_min(queue->offset_next, owed_end(backlog, &reader, queue)) - first);
-            note_oldest(machine, queue, first, &sum);
-        }
-        missed += (uint64_t)i64_max(0, queue->offset_first - topic_reader_offset(&reader, queue));
-    }
-    uint64_t mean_size = account_topic(account, reader.topic)->mean_size;
-    uint64_t size = span * mean_size;
-    if (sum.position < account->limits.due && size > account->limits.budget / 2) {
-        // Large messages that are finished may have raised the mean.
-        size = u64_min(size, machine_topic_size_from(machine, reader.topic, sum.position));
-    }
-    if (store_missed(broker)) {
-        return false;
-    }
-    // A backlog that has given way is smaller afterwards. Until its group moves on it keeps its
-    // former size, or it would be copied and dropped over and over.
-    missed = missed == 0 ? 0 : u64_min(missed, lost_since_giving_way(machine, owner));
-    backlog->size = size + (missed * mean_size);
-    backlog->position = sum.position;
-    backlog->oldest_ms = machine_index_status(machine) == STATUS_OK ? sum.oldest_ms : UINT64_MAX;
-    return true;
+    account->sizes.all += sizes.all - sums->sizes.all;
+    account->sizes.trimmed += sizes.trimmed - sums->sizes.trimmed;
+    account->sizes.unpacked += sizes.unpacked - sums->sizes.unpacked;
+    sums->sizes = sizes;
 }
 
 /* --- Judging ------------------------------------------------------------------------------ */
@@ -246,121 +239,107 @@ static struct spare_facts facts_of(const struct broker *broker,
         .size = {behind, account->limits.size_max},
         .disk = {behind, account->limits.disk_max},
     };
-    facts.spare_ms = outlives ? 0 : facts.spare_ms;
+    if (facts.age_ms < broker->settings->finding_delay_ms) { // One burst is no rate.
+        facts.size.used = facts.disk.used = 0;
+    }
     facts.retention_ms = live_retention_paused(&broker->live) ? UINT64_MAX : facts.retention_ms;
     return facts;
 }
 
-/* Sets the backlog's life. `added` is the part of its size that no smaller backlog has. */
-static void forecast(const struct broker *broker, struct backlog_account *account,
-                     struct backlog *backlog, struct spare_facts facts, uint64_t added)
+static void foresee_loss(const struct broker *broker, struct backlog_account *account,
+                         struct backlog *backlog, const struct spare_facts *facts)
 {
-    if (facts.spare_ms != 0) {
-        facts.space = (struct spare_gauge){account->forecast.used + added, account->limits.budget};
-        (void)spare_admit(&account->forecast, backlog->size, added);
-    }
-    facts.spare_ms = backlog->refused ? 0 : facts.spare_ms;
-    if (facts.age_ms < broker->settings->finding_delay_ms) { // One burst is no rate.
-        facts.size.used = facts.disk.used = facts.space.used = 0;
-    }
-    if (backlog->count == 0 || backlog->oldest_ms == UINT64_MAX) {
-        return;
-    }
-    backlog->life = spare_life(&facts);
-    if (facts.age_ms < backlog->life.ms / 2) {
-        return;
-    }
+    backlog->life = spare_life(facts);
     const struct subscription_row *row = work_subscription(broker->machine, &backlog->owner);
-    if (row == NULL || !row->muted) {
+    if (facts->age_ms >= backlog->life.ms / 2 && (row == NULL || !row->muted)) {
         backlog->served_ms = work_served_ms(broker, &backlog->owner);
         buf_put(&account->at_risk, (const void *)&backlog, sizeof(void *));
     }
 }
 
-static void judge_transactions(const struct broker *broker, struct backlog_account *account,
-                               struct backlog *backlog)
+static void foresee_full_disk(const struct broker *broker, struct backlog_account *account,
+                              struct backlog *backlog, const struct spare_facts *facts,
+                              const struct owed_sizes *sizes)
 {
-    const struct topic *topic = machine_topic_find(broker->machine, backlog->owner.topic);
-    const struct spare_facts facts = facts_of(broker, account, backlog, topic);
-    if (facts.spare_ms != 0) {
-        backlog->refused =
-            account->transactions_size + backlog->size > account->limits.relocation_max ||
-            !spare_admit(&account->reached, backlog->size, backlog->size);
-        account->transactions_size += backlog->refused ? 0 : backlog->size;
+    const struct backlog_limits *limits = &account->limits;
+    if (facts->spare_ms == 0 || limits->archives || limits->disk.total == 0 ||
+        backlog->size < limits->disk.total / LARGE_DIVISOR / limits->disk.groups) {
+        return;
     }
-    forecast(broker, account, backlog, facts, backlog->size);
+    const struct subscription_row *row = work_subscription(broker->machine, &backlog->owner);
+    // A lapsed backlog does not grow, so rejecting its topic's sends would gain nothing.
+    backlog->stops_topic = row != NULL && !row->lapsed && !topic_is_retry(row->topic) &&
+                           facts->age_ms >= facts->retention_ms && limits->over_ratio &&
+                           (limits->exhausted || list_linked(&row->stopping));
+    // Segments that are mostly unfinished stay whole.
+    uint64_t finished = limits->log_size - u64_min(limits->log_size, 2 * sizes->unpacked);
+    uint64_t full_ms = spare_gauge_full_ms(
+        (struct spare_gauge){sizes->all, sizes->all + finished + limits->growth}, facts->age_ms);
+    if (backlog->stops_topic ||
+        (facts->age_ms >= u64_max(full_ms / WARNING_DIVISOR, broker->settings->finding_delay_ms) &&
+         full_ms < facts->spare_ms)) {
+        backlog->full_ms = broker_now_ms(broker) +
+                           (backlog->stops_topic ? 0 : full_ms - u64_min(full_ms, facts->age_ms));
+        buf_put(&account->filling, (const void *)&backlog, sizeof(void *));
+    }
 }
 
-/* Charges a backlog that retention has reached to the budget. Returns false if it does not fit. */
-static bool charge(struct backlog_account *account, const struct topic_reader *reader,
-                   const struct backlog *backlog, const int64_t *firsts)
+bool account_take(struct broker *broker, struct backlog_account *account, struct backlog *backlog,
+                  const struct owed_sizes *former)
 {
-    const struct topic *topic = reader->topic;
-    uint64_t size = backlog->size;
-    struct topic_account *sums = account_topic(account, topic);
-    uint64_t added = 0;
-    uint64_t packed = 0;
-    for (uint32_t i = 0; i < sums->queue_count; i++) {
-        int64_t end = i64_min(sums->queues[i].charged, topic->queues[i].offset_next);
-        end = i64_min(end, owed_end(backlog, reader, &topic->queues[i]));
-        added += (uint64_t)i64_max(0, end - firsts[i]);
-        packed +=
-            (uint64_t)i64_max(0, i64_min(end, queue_local_first(&topic->queues[i])) - firsts[i]);
-    }
-    if (!spare_admit(&account->reached, size, u64_min(size, added * sums->mean_size))) {
-        return false;
-    }
-    for (uint32_t i = 0; i < sums->queue_count; i++) {
-        // Others share only the space of a backlog that reaches the queue's end.
-        if (owed_end(backlog, reader, &topic->queues[i]) == INT64_MAX) {
-            sums->queues[i].charged = i64_min(sums->queues[i].charged, firsts[i]);
-        }
-    }
-    sums->spared_size += packed * sums->mean_size;
-    account->spared_size += packed * sums->mean_size;
-    return true;
-}
-
-bool account_judge(struct broker *broker, struct backlog_account *account, struct backlog *backlog)
-{
+    struct machine *machine = broker->machine;
     struct topic_reader reader;
     if (backlog->owner.kind == WORK_TRANSACTIONS) {
-        judge_transactions(broker, account, backlog);
+        const struct spare_facts facts =
+            facts_of(broker, account, backlog, machine_topic_find(machine, backlog->owner.topic));
+        account->transactions_size += facts.spare_ms == 0 ? 0 : backlog->size;
+        foresee_loss(broker, account, backlog, &facts);
         return true;
     }
-    if (!topic_reader_find(broker->machine, &backlog->owner, &reader)) {
+    if (!topic_reader_find(machine, &backlog->owner, &reader)) {
         return true;
     }
-    struct topic_account *sums = account_topic(account, reader.topic);
+    const struct topic *topic = reader.topic;
+    struct topic_account *sums = account_topic(account, topic);
+    struct backlog oldest = *backlog;
     SCOPED(buf_close) struct buf space = {0};
     int64_t *firsts = (void *)buf_extend(&space, (sums->queue_count + 1) * sizeof *firsts);
     for (uint32_t i = 0; i < sums->queue_count; i++) {
-        firsts[i] = first_unfinished(broker->machine, backlog, &reader, &reader.topic->queues[i]);
+        firsts[i] = first_unfinished(machine, backlog, &reader, &topic->queues[i]);
+        if (firsts[i] < topic->queues[i].offset_next) {
+            note_oldest(machine, &topic->queues[i], firsts[i], &oldest);
+        }
     }
     if (store_missed(broker)) {
         return false;
     }
-    const struct spare_facts facts = facts_of(broker, account, backlog, reader.topic);
-    bool known =
-        machine_index_status(broker->machine) == STATUS_OK && backlog->oldest_ms != UINT64_MAX;
-    bool reached = facts.age_ms >= facts.retention_ms ||
-                   (!account->limits.archives && backlog->position < account->limits.due);
-    backlog->refused =
-        known && reached && facts.spare_ms != 0 && !charge(account, &reader, backlog, firsts);
-    for (uint32_t i = 0; !backlog->refused && i < sums->queue_count; i++) {
+    const struct spare_disk *disk = &account->limits.disk;
+    bool gives_way = is_abandoned(broker, backlog, &reader) && disk->available < disk->total / 2;
+    for (uint32_t i = 0; i < sums->queue_count; i++) {
+        const struct queue *queue = &topic->queues[i];
         struct queue_floors *floors = &sums->queues[i];
-        int64_t end = owed_end(backlog, &reader, &reader.topic->queues[i]);
+        int64_t end = owed_end(backlog, &reader, queue);
+        end = gives_way ? i64_min(end, queue_packed_end(queue)) : end;
         floors->kept = i64_min(floors->kept, firsts[i]);
         if (end == INT64_MAX) {
             floors->open = i64_min(floors->open, firsts[i]);
         } else if (firsts[i] < end) {
             floors->lapsed_end = i64_max(floors->lapsed_end, end);
         }
-        sums->has_floor = true;
+        backlog->size += (uint64_t)i64_max(0, i64_min(queue->offset_next, end) - firsts[i]);
     }
-    uint64_t before = account->forecast.used;
-    forecast(broker, account, backlog, facts,
-             backlog->size - u64_min(backlog->size, sums->largest));
-    sums->largest += account->forecast.used - before;
+    backlog->size *= topic_mean_size(topic);
+    add_up(account, sums, topic);
+    if (backlog->count > 0 && oldest.oldest_ms != UINT64_MAX &&
+        machine_index_status(machine) == STATUS_OK) {
+        backlog->position = oldest.position;
+        backlog->oldest_ms = oldest.oldest_ms;
+        struct spare_facts facts = facts_of(broker, account, backlog, topic);
+        facts.spare_ms = gives_way ? 0 : facts.spare_ms;
+        foresee_loss(broker, account, backlog, &facts);
+        if (!is_abandoned(broker, backlog, &reader)) {
+            foresee_full_disk(broker, account, backlog, &facts, former);
+        }
+    }
     return true;
 }

@@ -6,19 +6,22 @@
 #include "broker/core/broker.h"
 
 struct queue_floors {
-    int64_t kept;       /* The lowest offset of the backlogs that were not refused. */
-    int64_t charged;    /* The same of those that the budget pays for. */
+    int64_t kept;       /* The lowest offset of all backlogs. */
     int64_t open;       /* The same of those that have not lapsed. */
     int64_t lapsed_end; /* The others are owed nothing from here on. */
+};
+
+/* Estimated bytes of unfinished messages. Each counts once, however many groups it is owed to. */
+struct owed_sizes {
+    uint64_t all;
+    uint64_t trimmed;  /* Those that the log no longer has. */
+    uint64_t unpacked; /* Those that only the log has. */
 };
 
 struct topic_account {
     struct map_node node;
     uint64_t id;
-    uint64_t mean_size;
-    uint64_t largest; /* Of its backlogs that the forecast has taken. */
-    uint64_t spared_size;
-    bool has_floor;
+    struct owed_sizes sizes;
     uint32_t queue_count;
     struct queue_floors queues[];
 };
@@ -29,13 +32,10 @@ struct backlog_account {
     uint64_t known_ms;    /* It covers the messages that were stored before; 0: it is incomplete. */
     uint64_t known_index; /* It covers all messages while this is the last applied entry. */
     struct map backlogs;
-    struct map topics; /* struct topic_account by id */
-    /* Only the backlogs that retention has reached compete for space, so a burst of new messages
-     * displaces nothing. The forecast lets all compete. */
-    struct spare_account reached;
-    struct spare_account forecast;
-    struct buf at_risk; /* Pointers to backlogs. */
-    uint64_t spared_size;
+    struct map topics;  /* struct topic_account by id */
+    struct buf at_risk; /* Pointers to backlogs, as the next. */
+    struct buf filling;
+    struct owed_sizes sizes;
     uint64_t transactions_size;
 };
 
@@ -47,11 +47,11 @@ struct topic_account *account_topic_find(const struct backlog_account *account,
 /* Frees one backlog. Returns false if none was left, and the account is zeroed. */
 bool account_shrink(struct backlog_account *account);
 
-/* Call these within store_attempt(). They return false after a miss, and have then changed nothing.
- * The first completes a backlog's figures, and the second takes the backlogs by rising size. */
-bool account_measure(struct broker *broker, struct backlog_account *account,
-                     struct backlog *backlog);
-bool account_judge(struct broker *broker, struct backlog_account *account, struct backlog *backlog);
+/* Completes a backlog's figures, and lowers its topic's floors. `former` are the sizes of the last
+ * account. Call it within store_attempt(); after a miss it returns false, and has changed nothing.
+ */
+bool account_take(struct broker *broker, struct backlog_account *account, struct backlog *backlog,
+                  const struct owed_sizes *former);
 
 /* The age up to which an expired transaction of the topic is spared. Accepts NULL. */
 uint64_t transactions_spare_ms(const struct broker *broker, const struct topic *topic);

@@ -1,6 +1,7 @@
 /* Runs the passes that find all unfinished work, a bounded part in each turn of the loop. */
 #include "broker/core/backlogs/backlog_passes.h"
 
+#include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/hooks.h"
 #include "broker/machine/transactions/transaction_states.h"
 #include "common/base/min_max.h"
@@ -57,13 +58,10 @@ static void finish(struct broker *broker, struct pass *pass)
 static void clear(struct broker *broker, struct pass *pass)
 {
     struct backlog_account *account = pass->next;
-    heap_close(&pass->by_size);
-    pass->by_size = (struct heap){0};
     if (account_shrink(account)) {
         return;
     }
     account->limits = broker->backlogs->limits;
-    account->reached.budget = account->forecast.budget = account->limits.budget;
     if (pass->first_step == PASS_LITE_CURSORS) {
         account->limits.due = machine_segment_newest(broker->machine) * SEGMENT_SIZE;
     }
@@ -195,33 +193,25 @@ static void add_lite_result(const struct broker *broker, struct pass *pass)
 
 /* --- Deciding ----------------------------------------------------------------------------- */
 
-static void spend_on(const struct broker *broker, struct pass *pass, const struct backlog *backlog)
-{
-    const struct topic *topic = machine_topic_find(broker->machine, backlog->owner.topic);
-    pass->work_left -= topic == NULL ? 0 : topic->queue_count;
-}
-
 static void measure(struct broker *broker, struct pass *pass)
 {
     struct backlog *backlog = backlog_after(pass->next, pass->at);
     if (backlog == NULL) {
-        go_to(pass, PASS_JUDGE);
-    } else if (account_measure(broker, pass->next, backlog)) {
-        // The hash breaks ties, so that a new leader prefers the same backlogs.
-        heap_put(&pass->by_size, &backlog->by_size, backlog->size, backlog->node.hash);
-        pass->at = &backlog->node.order;
-        spend_on(broker, pass, backlog);
-    }
-}
-
-static void judge(struct broker *broker, struct pass *pass)
-{
-    struct heap_node *node = heap_first(&pass->by_size);
-    if (node == NULL) {
         finish(broker, pass);
-    } else if (account_judge(broker, pass->next, CONTAINER_OF(node, struct backlog, by_size))) {
-        heap_remove(&pass->by_size, node);
-        spend_on(broker, pass, CONTAINER_OF(node, struct backlog, by_size));
+        LIST_FOREACH(at, stopping_subscriptions(broker->machine))
+        {
+            struct subscription_row *row = CONTAINER_OF(at, struct subscription_row, stopping);
+            const struct backlog *found =
+                backlog_find(broker, &(struct work_owner){WORK_MESSAGES, row->group, row->topic});
+            stop_keep_up(broker, row, found != NULL && found->stops_topic);
+        }
+    } else if (account_take(broker, pass->next, backlog, &pass->done->sizes)) {
+        const struct topic *topic = machine_topic_find(broker->machine, backlog->owner.topic);
+        pass->work_left -= topic == NULL ? 0 : 2 * topic->queue_count;
+        pass->at = &backlog->node.order;
+        if (backlog->stops_topic) {
+            stop_keep_up(broker, work_subscription(broker->machine, &backlog->owner), true);
+        }
     }
 }
 
@@ -253,9 +243,6 @@ static bool attempt_step(struct broker *broker, void *context)
         break;
     case PASS_MEASURE:
         measure(broker, pass);
-        break;
-    case PASS_JUDGE:
-        judge(broker, pass);
         break;
     }
     bool resumed = pass->waiting;
@@ -298,7 +285,7 @@ static void begin_if_due(struct broker *broker, struct pass *pass)
 uint64_t backlogs_renew(struct broker *broker, const struct backlog_limits *limits)
 {
     struct backlogs *backlogs = broker->backlogs;
-    // What was due stays so. Otherwise a refused backlog would look new, and be copied.
+    // What was due stays so, or a trim that has waited for a pass would wait for another.
     uint64_t due = u64_max(backlogs->limits.due, machine_cut_done(broker->machine).position);
     backlogs->limits = *limits;
     backlogs->limits.due = u64_max(due, limits->due);
@@ -316,8 +303,6 @@ bool backlogs_take_news(struct broker *broker)
 
 static void pass_forget(struct pass *pass)
 {
-    heap_close(&pass->by_size);
-    pass->by_size = (struct heap){0};
     while (account_shrink(pass->done) || account_shrink(pass->next)) {
     }
     pass->next_ms = 0;

@@ -13,7 +13,6 @@ enum pass_step {
     PASS_TRANSACTIONS,
     PASS_LITE_RESULTS,
     PASS_MEASURE,
-    PASS_JUDGE,
 };
 
 struct pass {
@@ -28,7 +27,6 @@ struct pass {
     int64_t work_left; /* In this turn, in queues. */
     struct buf cursor;
     const struct list *at; /* The backlog that the step has last handled; NULL: none. */
-    struct heap by_size;
     struct backlog_account *done;
     struct backlog_account *next;
     struct backlog_account accounts[2];
@@ -47,6 +45,9 @@ struct backlogs {
 
 /* Proposes what is due for this reader. Call it within store_attempt(). */
 void reader_keep_up(struct broker *broker, const struct topic_reader *reader);
+
+/* Logs whether this subscription stops its topic, unless the log says so already. */
+void stop_keep_up(struct broker *broker, struct subscription_row *row, bool stops);
 
 /* Writes a log line for each loss that has grown since the last call. */
 void loss_lines_write(struct broker *broker);

@@ -49,6 +49,12 @@ size_t backlogs_at_risk(const struct broker *broker, const struct backlog *const
     return last_account(broker)->at_risk.size / sizeof(void *);
 }
 
+size_t backlogs_filling(const struct broker *broker, const struct backlog *const **out)
+{
+    *out = (const struct backlog *const *)(const void *)last_account(broker)->filling.data;
+    return last_account(broker)->filling.size / sizeof(void *);
+}
+
 const struct map *backlogs_all(const struct broker *broker)
 {
     return &last_account(broker)->backlogs;
@@ -97,25 +103,30 @@ void losses_awaited(const struct broker *broker, struct buf *out)
     free(ranks);
 }
 
-uint64_t backlogs_spared_size(const struct broker *broker, const struct topic *topic)
+static struct owed_sizes sizes_of(const struct broker *broker, const struct topic *topic)
 {
-    if (topic == NULL) {
-        return last_account(broker)->spared_size;
+    const struct topic_account *sums =
+        topic == NULL ? NULL : account_topic_find(last_account(broker), topic);
+    if (backlogs_spare_ms(broker, NULL) == 0 || (topic != NULL && sums == NULL)) {
+        return (struct owed_sizes){};
     }
-    const struct topic_account *sums = account_topic_find(last_account(broker), topic);
-    return sums == NULL ? 0 : sums->spared_size;
+    return topic == NULL ? last_account(broker)->sizes : sums->sizes;
 }
 
-uint64_t backlogs_budget(const struct broker *broker)
+uint64_t backlogs_spared_size(const struct broker *broker, const struct topic *topic)
 {
-    uint64_t budget = last_account(broker)->limits.budget;
-    return backlogs_spare_ms(broker, NULL) == 0 || budget == UINT64_MAX ? 0 : budget;
+    return sizes_of(broker, topic).trimmed;
+}
+
+uint64_t backlogs_log_size(const struct broker *broker, const struct topic *topic)
+{
+    return sizes_of(broker, topic).unpacked;
 }
 
 bool backlogs_spare_topic(const struct broker *broker, const struct topic *topic)
 {
-    const struct topic_account *sums = account_topic_find(last_account(broker), topic);
-    return sums != NULL && sums->has_floor && backlogs_spare_ms(broker, NULL) != 0;
+    return account_topic_find(last_account(broker), topic) != NULL &&
+           backlogs_spare_ms(broker, NULL) != 0;
 }
 
 int64_t backlogs_floor(const struct broker *broker, const struct queue *queue)
@@ -153,12 +164,7 @@ uint64_t backlogs_known_ms(const struct broker *broker)
 
 uint64_t backlogs_transaction_spare_ms(const struct broker *broker, const struct transaction *half)
 {
-    if (!transaction_awaits_operator(half) || backlogs_spare_ms(broker, NULL) == 0) {
-        return 0;
-    }
-    const struct work_owner owner = transaction_owner(half);
-    const struct backlog *backlog = backlog_find(broker, &owner);
-    return backlog != NULL && backlog->refused ? 0 : transactions_spare_ms(broker, half->topic);
+    return transaction_awaits_operator(half) ? transactions_spare_ms(broker, half->topic) : 0;
 }
 
 uint64_t backlogs_transactions_size(const struct broker *broker)

@@ -1,5 +1,5 @@
 /* The leader's account of unfinished work (machine/consumers/unfinished.h): whose it is, whether
- * retention spares it, and when it will be deleted (decision 0134).
+ * retention spares it, when it will be deleted, and whether it fills the disk (decision 0134).
  *
  * A pass over all readers renews the account in bounded steps, about every second and before each
  * trim. It is soft state, so a new leader deletes nothing that could be spared until its first pass
@@ -28,12 +28,14 @@ struct backlog {
     uint64_t oldest_ms;
     uint64_t served_ms; /* As work_served_ms(). Only those at risk have it. */
     struct spare_life life;
-    bool refused; /* Retention has reached it, and it does not fit. */
+    /* About when the unfinished work leaves no space for sends, if that is near and this backlog is
+     * a large part of it; otherwise 0. */
+    uint64_t full_ms;
+    bool stops_topic; /* The leader wants sends to its topic rejected. */
     /* private from here */
     uint64_t position;      /* Of the oldest message. */
     uint64_t lite_position; /* Of the oldest one in a lite queue; UINT64_MAX: none. */
     bool pulls;             /* The owner reads the topic's own queues. */
-    struct heap_node by_size;
     uint8_t key[];
 };
 
@@ -50,6 +52,8 @@ const struct map *backlogs_all(const struct broker *broker);
 /* Lists the backlogs that have used half of their time, the most recently served first. It leaves
  * out those whose absence the operator knows of. */
 size_t backlogs_at_risk(const struct broker *broker, const struct backlog *const **out);
+/* Lists the backlogs that have a `full_ms`. */
+size_t backlogs_filling(const struct broker *broker, const struct backlog *const **out);
 /* Appends a pointer to each record of a loss that is awaited, in the same order. */
 void losses_awaited(const struct broker *broker, struct buf *out);
 /* False if the operator has said that the consumer group keeps its offsets elsewhere. */
@@ -64,19 +68,22 @@ bool letters_are_handled(const struct broker *broker, const struct topic *topic)
 
 /* The estimated bytes that are kept beyond the retention, in one topic or, with NULL, in all. */
 uint64_t backlogs_spared_size(const struct broker *broker, const struct topic *topic);
-/* The space for them; 0 if nothing is spared, or before the first pass. */
-uint64_t backlogs_budget(const struct broker *broker);
+/* The same of the topic's unfinished messages that only the log has. */
+uint64_t backlogs_log_size(const struct broker *broker, const struct topic *topic);
 
 /* --- For retention ---------------------------------------------------------------------------- */
 
 struct backlog_limits {
     uint64_t due; /* Retention wants to trim the log up to this position. */
-    uint64_t budget;
     /* The bytes of log at which the rules for size and for full disks delete; UINT64_MAX: never. */
     uint64_t size_max;
     uint64_t disk_max;
-    bool archives;           /* Then only age deletes messages. */
-    uint64_t relocation_max; /* The bytes of transactions whose copies the disk has room for. */
+    struct spare_disk disk;
+    uint64_t growth;   /* The bytes that this broker group may add before its disk is full. */
+    uint64_t log_size; /* The part of the log that early deletion could free. */
+    bool archives;     /* Then spared messages leave the disk. */
+    bool over_ratio;   /* The disks are over diskSpaceCleanForciblyRatio, */
+    bool exhausted;    /* and early deletion has nothing more to delete. */
 };
 
 /* Call at each look of retention. Begins a pass if one is due, and returns the position up to which

@@ -5,53 +5,39 @@
 /* A later forecast counts as never. */
 #define FORECAST_MAX_MS (100.0 * 365 * 24 * 3600 * 1000)
 
-uint64_t spare_budget(const struct spare_disk *disk, uint32_t percent)
+struct copy_limits spare_copy_limits(const struct spare_disk *disk, uint64_t log_size)
 {
-    if (disk->total == 0) {
-        return UINT64_MAX;
-    }
-    uint64_t share = disk->total / 100 * percent / disk->groups;
-    return disk->exhausted ? u64_min(share, SPARE_BUDGET_MIN) : share;
+    enum { COPYING_GROUPS_MAX = 4, AVAILABLE_PER_COPY = 8 };
+    uint64_t available = disk->total == 0 ? UINT64_MAX : disk->available;
+    uint64_t kept =
+        disk->reserve + (UINT64_C(2) * SEGMENT_SIZE * u64_min(disk->groups, COPYING_GROUPS_MAX));
+    return (struct copy_limits){
+        u64_min(SEGMENT_SIZE / 2, available / AVAILABLE_PER_COPY / disk->groups),
+        u64_min(log_size / 2, (available - u64_min(available, kept)) / disk->groups)};
 }
 
-uint64_t spare_copy_max(const struct spare_disk *disk)
-{
-    enum { COPYING_GROUPS_MAX = 4, AVAILABLE_PER_COPY = 64 };
-    // A segment's copies pass through the log, and then enter the store.
-    uint64_t needed = UINT64_C(2) * SEGMENT_SIZE * u64_min(disk->groups, COPYING_GROUPS_MAX);
-    return disk->total == 0 || disk->available >= disk->reserve + needed
-               ? UINT64_MAX
-               : u64_min(SPARE_BUDGET_MIN, disk->available / AVAILABLE_PER_COPY);
-}
-
-bool spare_admit(struct spare_account *account, uint64_t size, uint64_t added)
-{
-    bool fits = size <= account->budget && added <= account->budget - account->used;
-    account->used += fits ? added : 0;
-    return fits;
-}
-
-static struct spare_life until_full(uint64_t age_ms, struct spare_gauge gauge, enum loss_rule rule)
+uint64_t spare_gauge_full_ms(struct spare_gauge gauge, uint64_t age_ms)
 {
     double ms = gauge.used == 0 || gauge.limit == UINT64_MAX
                     ? FORECAST_MAX_MS
                     : (double)age_ms * (double)gauge.limit / (double)gauge.used;
-    return (struct spare_life){ms < FORECAST_MAX_MS ? (uint64_t)ms : UINT64_MAX, rule};
+    return ms < FORECAST_MAX_MS ? (uint64_t)ms : UINT64_MAX;
 }
 
-static struct spare_life shorter(struct spare_life a, struct spare_life b)
+static struct spare_life shorter(struct spare_life life, uint64_t ms, enum loss_rule rule)
 {
-    return b.ms < a.ms ? b : a;
+    return ms < life.ms ? (struct spare_life){ms, rule} : life;
 }
 
 struct spare_life spare_life(const struct spare_facts *facts)
 {
-    struct spare_life plain = {facts->retention_ms,
-                               facts->own_retention ? LOSS_BY_TOPIC : LOSS_BY_AGE};
-    struct spare_life spared = {facts->spare_ms,
-                                facts->spare_ms == plain.ms ? plain.rule : LOSS_BY_SPARE_TIME};
-    plain = shorter(plain, until_full(facts->age_ms, facts->size, LOSS_BY_SIZE));
-    plain = shorter(plain, until_full(facts->age_ms, facts->disk, LOSS_BY_DISK));
-    spared = shorter(spared, until_full(facts->age_ms, facts->space, LOSS_BY_SPARE_SPACE));
-    return spared.ms > plain.ms ? spared : plain;
+    struct spare_life life = {facts->retention_ms,
+                              facts->own_retention ? LOSS_BY_TOPIC : LOSS_BY_AGE};
+    if (facts->spare_ms != 0) {
+        return facts->spare_ms == life.ms
+                   ? life
+                   : (struct spare_life){facts->spare_ms, LOSS_BY_SPARE_TIME};
+    }
+    life = shorter(life, spare_gauge_full_ms(facts->size, facts->age_ms), LOSS_BY_SIZE);
+    return shorter(life, spare_gauge_full_ms(facts->disk, facts->age_ms), LOSS_BY_DISK);
 }

@@ -1,42 +1,35 @@
-/* The rule for unfinished work: which backlogs retention spares, and how long each will last.
- * Sizes are in bytes and times in milliseconds. Pure; any thread. */
+/* The rules for unfinished work: when copying it pays, how long it will last, and when it fills the
+ * disk. Sizes are in bytes and times in milliseconds. Pure; any thread. */
 #ifndef BROKER_CORE_BACKLOGS_SPARE_RULE_H
 #define BROKER_CORE_BACKLOGS_SPARE_RULE_H
 
 #include "broker/machine/operations/operation_loss.h"
 #include "common/base/limits.h"
 
-/* However full the disk is, a broker group spares this much: deleting it would help no send. */
-enum { SPARE_BUDGET_MIN = SEGMENT_SIZE / 8 };
-
 struct spare_disk {
     uint64_t total; /* 0: not measured. */
     uint64_t available;
     uint64_t reserve; /* With less available, sends are rejected. */
     uint64_t groups;  /* The broker groups that share it; at least 1. */
-    bool exhausted;   /* It rejects sends although early deletion has trimmed all that it can. */
 };
 
-/* Returns one broker group's space for spared work. */
-uint64_t spare_budget(const struct spare_disk *disk, uint32_t percent);
-/* Returns the most that may be copied of one topic out of one segment; UINT64_MAX: anything. Near
- * the reserve, a trim must free much more than it writes. */
-uint64_t spare_copy_max(const struct spare_disk *disk);
-
-struct spare_account {
-    uint64_t budget;
-    uint64_t used;
+/* The most that one broker group may copy out of its log. A copy passes through the log and then
+ * enters the store, so it takes twice its size until the next trims. */
+struct copy_limits {
+    uint64_t segment; /* Out of one segment, whose trim then frees at least as much. */
+    uint64_t backlog; /* Out of all segments, if the oldest has more than that. */
 };
 
-/* Takes a whole backlog or none of it. Offer the smallest first; `added` leaves out what it shares
- * with those that were taken. */
-bool spare_admit(struct spare_account *account, uint64_t size, uint64_t added);
+struct copy_limits spare_copy_limits(const struct spare_disk *disk, uint64_t log_size);
 
 /* Something that fills up as a backlog ages. */
 struct spare_gauge {
     uint64_t used;
     uint64_t limit; /* UINT64_MAX: none. */
 };
+
+/* The backlog's age when the gauge is full, at its mean rate so far; UINT64_MAX: never. */
+uint64_t spare_gauge_full_ms(struct spare_gauge gauge, uint64_t age_ms);
 
 struct spare_facts {
     uint64_t age_ms;       /* Of the backlog's oldest message. */
@@ -46,7 +39,6 @@ struct spare_facts {
     /* The log from the oldest message on, against logSizeMax and against the disk. */
     struct spare_gauge size;
     struct spare_gauge disk;
-    struct spare_gauge space; /* This backlog and the smaller ones, against the budget. */
 };
 
 struct spare_life {
@@ -54,7 +46,6 @@ struct spare_life {
     enum loss_rule rule;
 };
 
-/* Assumes that each gauge goes on filling at its mean rate so far. */
 struct spare_life spare_life(const struct spare_facts *facts);
 
 #endif

@@ -1,11 +1,13 @@
 /* What the leader logs for a reader as a pass comes by: that a subscription has lapsed, that its
- * replaced filters are out of use, and that the handler of its dead letters has finished some. */
+ * replaced filters are out of use, that it stops its topic, and that the handler of its dead
+ * letters has finished some. */
 #include "broker/core/backlogs/backlog_passes.h"
 #include "broker/core/replication/commit_entry.h"
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/consumers/queue_work.h"
 #include "broker/machine/consumers/soft_offsets.h"
 #include "broker/machine/consumers/subscriptions.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/min_max.h"
 #include "common/remoting/attributes/group_attributes.h"
 #include "common/remoting/names.h"
@@ -38,6 +40,24 @@ static void lapse_if_due(struct broker *broker, const struct topic_reader *reade
         entry_put_lapse(entry, &(struct operation_lapse){row->group, row->topic, row->served_ms});
         proposer_add(&broker->proposer, &(struct waiter){0});
     }
+}
+
+void stop_keep_up(struct broker *broker, struct subscription_row *row, bool stops)
+{
+    struct buf *entry;
+    if (stops == list_linked(&row->stopping) || !broker_drives(broker) ||
+        !machine_has(broker->machine, CAPABILITY_OWED_STAYS) ||
+        proposer_begin(&broker->proposer, OPERATION_SIZE_ABOUT + row->node.key.size, &entry) !=
+            STATUS_OK) {
+        return;
+    }
+    if (stops) {
+        log_error(broker->log, "a backlog fills the disks, rejecting sends to its topic",
+                  "topic=%.*s group=%.*s; add disk space, or let the group catch up",
+                  SLICE_ARGS(row->topic), SLICE_ARGS(row->group));
+    }
+    entry_put_stop_topic(entry, &(struct operation_stop_topic){row->group, row->topic, stops});
+    proposer_add(&broker->proposer, &(struct waiter){0});
 }
 
 static bool has_silent_member(const struct broker *broker, struct slice group, uint64_t since_ms)

@@ -34,7 +34,7 @@ struct request {
     struct buf body;         /* If not empty: the response's body. */
     char scratch[2048];
     size_t scratch_size;
-    char remark[256];
+    char remark[384];
     bool is_explained; /* Its failure has a finding of its own, */
     bool is_result;    /* or is the ordinary result of a lookup or a probe. */
 };

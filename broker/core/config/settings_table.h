@@ -238,16 +238,9 @@
         "Delete no message by age or by logSizeMax. A restore of the cluster sets it. "            \
         "cleanFileForciblyEnable and purges still delete.")                                        \
     LIVE(SPARE_MS, SPARING, RELOADS, uint64_t, spare_ms,                                           \
-        "unfinishedReservedTimeMs", CONFIG_KEPT_MS, "0", 0, 100LL * 365 * 24 * HOUR_MS,            \
+        "unfinishedReservedTimeMs", CONFIG_KEPT_MS, "2592000000", 0, 100LL * 365 * 24 * HOUR_MS,   \
         "Age up to which retention spares unconsumed messages, dead letters and transactions "     \
-        "that wait for an operator. 0: it spares nothing. New clusters begin with 30 days.")       \
-    LIVE(SPARE_RATIO, SPARING, RELOADS, uint32_t, spare_ratio,                                     \
-        "unfinishedDiskRatio", CONFIG_PERCENT, "10", 1, 50,                                        \
-        "Share of the disk for what retention spares, in percent. A node's broker groups get "     \
-        "equal parts of it.")                                                                      \
-    KEY("initialUnfinishedReservedTimeMs", CONFIG_KEPT_MS, "0", 0, 100LL * 365 * 24 * HOUR_MS,     \
-        "A cluster's very first start stores this as its run-time unfinishedReservedTimeMs, "      \
-        "unless the file sets that. 0: it stores nothing.")                                        \
+        "that wait for an operator, even if a full disk then rejects sends. 0: it spares nothing.")\
     LIVE(LOCAL_RESERVED_MS, LIVE_SETTINGS, RELOADS, uint64_t, local_retention_ms,                  \
         "localReservedTimeMs", CONFIG_MS, "0", 0, 100LL * 365 * 24 * HOUR_MS,                      \
         "Age from which messages are kept only in the archive. It needs archiveUrl. 0: no limit.") \
@@ -257,7 +250,7 @@
     LIVE_KEY(FORCED, LIVE_SETTINGS, RELOADS,                                                       \
         "cleanFileForciblyEnable", CONFIG_BOOLEAN, "true", 0, 0,                                   \
         "Delete the oldest messages, whatever their age, when disk usage reaches "                 \
-        "diskSpaceCleanForciblyRatio.")                                                            \
+        "diskSpaceCleanForciblyRatio. Unfinished ones stay for unfinishedReservedTimeMs.")         \
     LIVE(FORCED_RATIO, LIVE_SETTINGS, RELOADS, uint32_t, disk_ratio,                               \
         "diskSpaceCleanForciblyRatio", CONFIG_PERCENT, "85", 10, 99,                               \
         "Disk usage that triggers forced deletion, in percent.")                                   \

@@ -21,24 +21,6 @@ static void put_effect(struct buf *out, const char *before, enum config_type typ
     buf_printf(out, "%s%s\"", after, exception);
 }
 
-static void annotate_sparing(const struct live_settings *live, enum live_key key, struct buf *out)
-{
-    if (live_spare_ms(live) == 0) {
-        buf_printf(
-            out, ",\"effect\":\"%s\"",
-            key == LIVE_SPARE_MS
-                ? "retention deletes unfinished work too, including any that it has spared so far"
-                : "it has no effect while unfinishedReservedTimeMs is 0");
-    } else if (key == LIVE_SPARE_MS) {
-        put_effect(out, "unfinished work is spared up to an age of ", CONFIG_MS,
-                   u64_max(live_spare_ms(live), live_retention_ms(live)),
-                   ", if it fits unfinishedDiskRatio", "; a topic's own retention still applies");
-    } else {
-        put_effect(out, "beyond ", CONFIG_PERCENT, live_spare_ratio(live),
-                   " of the disk, the largest backlogs are no longer spared", "");
-    }
-}
-
 static void annotate(const void *context, enum live_key key, struct buf *out)
 {
     const struct outlook *outlook = context;
@@ -49,7 +31,7 @@ static void annotate(const void *context, enum live_key key, struct buf *out)
     uint64_t age_ms = live_retention_ms(live);
     uint64_t size = live_log_size_max(live);
     bool spares = live_spare_ms(live) != 0 && machine_has(broker->machine, CAPABILITY_SPARING);
-    const char *spared = spares ? "; unfinished work is spared within its limits" : "";
+    const char *spared = spares ? "; unfinished work is spared" : "";
     if ((key == LIVE_RESERVED_HOURS || key == LIVE_RESERVED_MS) && age_ms != 0) {
         put_effect(out, "messages older than ", CONFIG_MS, age_ms,
                    archives
@@ -74,8 +56,13 @@ static void annotate(const void *context, enum live_key key, struct buf *out)
     } else if (key == LIVE_TRANSACTION_AGE_MAX) {
         put_effect(out, "undecided transactions older than ", CONFIG_MS,
                    live_transaction_age_max_ms(live), " expire", "");
-    } else if (key == LIVE_SPARE_MS || key == LIVE_SPARE_RATIO) {
-        annotate_sparing(live, key, out);
+    } else if (key == LIVE_SPARE_MS && live_spare_ms(live) == 0) {
+        buf_put_text(out, ",\"effect\":\"retention deletes unfinished work too, including any that "
+                          "it has spared so far\"");
+    } else if (key == LIVE_SPARE_MS) {
+        put_effect(out, "unfinished work is spared up to an age of ", CONFIG_MS,
+                   u64_max(live_spare_ms(live), age_ms), "",
+                   "; a topic's own retention still applies");
     }
 }
 

@@ -20,12 +20,8 @@ enum {
     SEGMENTS_MAX = 64,
     /* Packing what is left pays if so many times as much has been discarded. */
     SPARSE_FACTOR = 3,
-    /* How long a disk that rejects sends waits for one pack of unfinished messages. */
-    SPARING_WAIT_MS = 10000,
-    /* How long large copies wait for room, or for a leader that has some. */
-    CRAMPED_WAIT_MS = 5000,
-    /* What is spared outlasts a shorter lack of space, which another group's trim may end. */
-    EXHAUSTED_WAIT_MS = 60000,
+    /* A topic is stopped only after this long, since another group's trim may free the space. */
+    EXHAUSTED_WAIT_MS = 5000,
 };
 
 static struct operation_cut wanted_cut(struct retention *retention);
@@ -46,6 +42,7 @@ void retention_tick(struct retention *retention)
     bool relocated = relocator_tick(broker, &retention->relocator);
     retention->blocked = retention->blocked && broker_leads(broker);
     retention->space_needed = broker_leads(broker) ? retention->space_needed : 0;
+    retention->exhausted_since_ms = broker_leads(broker) ? retention->exhausted_since_ms : 0;
     if (retention->proposed || retention->looking || !broker_leads(broker) ||
         (!history_take_progress(broker->history) && !relocated && !backlogs_take_news(broker) &&
          now - retention->looked_ms < RETENTION_PERIOD_MS)) {
@@ -283,46 +280,25 @@ static bool cannot_pack(const struct broker *broker, const struct storage_view *
     return broker->disk_full && !broker->keeps_space && storage->disk_available < needed;
 }
 
-/* Whether only the deletion of spared work can let sends resume, and would. */
-static bool is_exhausted(const struct retention *retention, const struct storage_view *storage)
+static struct spare_disk disk_of(const struct broker *broker, const struct storage_view *storage)
 {
-    const struct broker *broker = retention->broker;
-    const struct machine_cut done = machine_cut_done(broker->machine);
-    // Transactions that straddle segments keep one more.
-    bool trimmed = done.position / SEGMENT_SIZE + RETENTION_SEGMENTS_MIN >=
-                       machine_segment_newest(broker->machine) &&
-                   storage->log_first >= done.log_first;
-    bool lasts =
-        retention->cramped_since_ms != 0 && retention->cramped_since_ms >= broker->led_since_ms &&
-        clock_monotonic_ms(broker->ports->clock) >= retention->cramped_since_ms + EXHAUSTED_WAIT_MS;
-    uint64_t freed =
-        machine_history_totals(broker->machine).store_bytes * higher(1, broker->hosted_count);
-    return retention->forced && broker->disk_full && trimmed && lasts &&
-           storage->disk_available + freed > broker->settings->disk_reserve_size;
-}
-
-static struct spare_disk disk_of(const struct retention *retention,
-                                 const struct storage_view *storage)
-{
-    const struct broker *broker = retention->broker;
     return (struct spare_disk){storage->disk_total, storage->disk_available,
-                               broker->settings->disk_reserve_size, higher(1, broker->hosted_count),
-                               is_exhausted(retention, storage)};
+                               broker->settings->disk_reserve_size,
+                               higher(1, broker->hosted_count)};
 }
 
-/* For how long a condition has held, whose start *since_ms keeps. */
-static uint64_t lasted_ms(const struct broker *broker, uint64_t *since_ms, bool holds)
+static struct copy_limits copy_limits_of(const struct broker *broker,
+                                         const struct storage_view *storage)
 {
-    uint64_t now = clock_monotonic_ms(broker->ports->clock);
-    if (!holds || *since_ms < broker->led_since_ms || *since_ms == 0) {
-        *since_ms = holds ? now : 0;
-    }
-    return holds ? now - *since_ms : 0;
+    const struct spare_disk disk = disk_of(broker, storage);
+    return spare_copy_limits(&disk, (machine_segment_newest(broker->machine) * SEGMENT_SIZE) -
+                                        machine_cut_done(broker->machine).log_first);
 }
 
 /* Expired half messages are relocated if they are spared, or if the trim `keeps` other messages and
  * their time is not over. Returns whether a trim up to segment `end` has to wait for that. */
-static bool awaits_expired(struct retention *retention, uint64_t end, bool keeps)
+static bool awaits_expired(struct retention *retention, const struct storage_view *storage,
+                           uint64_t end, bool keeps)
 {
     const struct broker *broker = retention->broker;
     struct relocator *relocator = &retention->relocator;
@@ -333,9 +309,8 @@ static bool awaits_expired(struct retention *retention, uint64_t end, bool keeps
     relocator->clock_is_trusted = history_cutoff_ms(broker, spare_ms) != 0;
     bool awaits = relocator_has_expired(broker);
     // A log that is mostly spared half messages would be copied over and over, so it stays.
-    uint64_t log_size = machine_segment_newest(broker->machine) * SEGMENT_SIZE -
-                        machine_cut_done(broker->machine).log_first;
-    if (backlogs_transactions_size(broker) > log_size / 2) {
+    const struct copy_limits copies = copy_limits_of(broker, storage);
+    if (backlogs_transactions_size(broker) > higher(copies.segment, copies.backlog)) {
         relocator->expired_end = 0;
     }
     return awaits;
@@ -346,22 +321,30 @@ static struct backlog_limits limits_of(const struct retention *retention,
 {
     const struct broker *broker = retention->broker;
     const struct live_settings *live = &broker->live;
-    bool archives = history_archives(broker);
-    uint64_t available = storage->disk_available;
-    const struct spare_disk disk = disk_of(retention, storage);
+    const struct spare_disk disk = disk_of(broker, storage);
+    uint64_t ratio = live_disk_ratio_forced(live);
+    uint64_t used = disk.total - disk.available;
+    uint64_t allowed = lower(disk.total / 100 * (ratio == 0 ? 100 : ratio),
+                             disk.total - lower(disk.total, disk.reserve));
     struct backlog_limits limits = {
-        due * SEGMENT_SIZE, spare_budget(&disk, live_spare_ratio(live)),
-        UINT64_MAX,         UINT64_MAX,
-        archives,           spare_copy_max(&disk) == UINT64_MAX ? UINT64_MAX : available / 4};
-    uint64_t allowed = disk.total / 100 * live_disk_ratio_forced(live);
+        .due = due * SEGMENT_SIZE,
+        .size_max = UINT64_MAX,
+        .disk_max = UINT64_MAX,
+        .disk = disk,
+        .growth = (allowed - lower(allowed, used)) / disk.groups,
+        .log_size = ratio == 0 ? 0 : storage->log_end - storage->log_first,
+        .archives = history_archives(broker),
+        .over_ratio = retention->forced,
+        .exhausted = retention->exhausted_since_ms != 0 &&
+                     retention->looked_ms >= retention->exhausted_since_ms + EXHAUSTED_WAIT_MS,
+    };
     uint64_t least = (uint64_t)RETENTION_SEGMENTS_MIN * SEGMENT_SIZE;
-    if (!archives && live_log_size_max(live) != 0 && !live_retention_paused(live)) {
+    if (!limits.archives && live_log_size_max(live) != 0 && !live_retention_paused(live)) {
         // The newest segment counts as soon as it is begun.
         limits.size_max = higher(least, live_log_size_max(live)) - SEGMENT_SIZE;
     }
-    if (!archives && allowed != 0) {
-        uint64_t growth = (allowed - lower(allowed, disk.total - available)) / disk.groups;
-        limits.disk_max = higher(SEGMENT_SIZE, storage->log_end - storage->log_first + growth);
+    if (!limits.archives && ratio != 0 && disk.total != 0) {
+        limits.disk_max = higher(SEGMENT_SIZE, limits.log_size + limits.growth);
     }
     return limits;
 }
@@ -375,33 +358,21 @@ static struct spare_limit spared_until(struct retention *retention,
     const struct backlog_limits limits = limits_of(retention, storage, due);
     uint64_t known = lower(backlogs_renew(broker, &limits), limits.due);
     if (backlogs_spare_ms(broker, NULL) == 0) {
-        return (struct spare_limit){limits.due, false};
+        return (struct spare_limit){.position = limits.due};
     }
-    const struct spare_disk disk = disk_of(retention, storage);
-    struct spare_demand demand = {known, rule, limits.archives ? UINT64_MAX : spare_copy_max(&disk),
-                                  false};
-    demand.drops = lasted_ms(broker, &retention->cramped_since_ms, demand.copy_max != UINT64_MAX) >=
-                       CRAMPED_WAIT_MS ||
-                   (retention->forced && broker->disk_full);
-    return history_survey_spared(broker, &demand);
+    return history_survey_spared(
+        broker, &(struct spare_demand){known, rule, copy_limits_of(broker, storage)});
 }
 
-/* Holds a trim up to segment `end` back at `spared`, unless that keeps a full disk waiting. */
-static uint64_t wait_for_sparing(struct retention *retention, uint64_t end, uint64_t spared)
+/* Holds a trim up to segment `end` back at `spared`, however full the disk is. */
+static uint64_t wait_for_sparing(const struct broker *broker, uint64_t end, uint64_t spared)
 {
-    const struct broker *broker = retention->broker;
-    uint64_t first = machine_cut_done(broker->machine).position / SEGMENT_SIZE;
     if (backlogs_spare_ms(broker, NULL) == 0) {
         return end;
     }
     // A half message that holds this trim back could expire before the CUT is applied.
-    end =
-        lower(end, machine_cut_reach(broker->machine, end * SEGMENT_SIZE).position / SEGMENT_SIZE);
-    bool full = history_archives(broker) ? retention->forced && history_archive_is_down(broker)
-                                         : broker->disk_full;
-    bool gives_up =
-        lasted_ms(broker, &retention->sparing_since_ms, full && spared < end) >= SPARING_WAIT_MS;
-    return lower(end, gives_up ? higher(spared, first + FORCED_MAX) : spared);
+    uint64_t reach = machine_cut_reach(broker->machine, end * SEGMENT_SIZE).position;
+    return lower(lower(end, spared), reach / SEGMENT_SIZE);
 }
 
 static enum loss_rule rule_of(uint64_t end, uint64_t by_age, uint64_t by_size)
@@ -486,7 +457,7 @@ static struct operation_cut wanted_cut(struct retention *retention)
         return (struct operation_cut){0};
     }
     bool keeps = history_archives(broker) || sparse > first;
-    bool awaits = awaits_expired(retention, plan.end, keeps);
+    bool awaits = awaits_expired(retention, &storage, plan.end, keeps);
     uint64_t limit = awaits && keeps ? 0 : safe;
     // Beyond this, messages are lost, so a trim goes further only if that frees a segment.
     uint64_t harmless = lower(age.end, limit);
@@ -500,12 +471,18 @@ static struct operation_cut wanted_cut(struct retention *retention)
     uint64_t available = storage.disk_total == 0 ? UINT64_MAX : storage.disk_available;
     bool fits = relocator_plan(broker, &retention->relocator, plan, available);
     uint64_t at = higher(harmless, cut_planner_useful_end(machine, lower(plan.end, limit)));
-    uint64_t held = wait_for_sparing(retention, at, awaits ? 0 : spared.position / SEGMENT_SIZE);
+    uint64_t held = wait_for_sparing(broker, at, awaits ? 0 : spared.position / SEGMENT_SIZE);
     at = held == at || spared.awaits_trim
              ? held
              : higher(lower(harmless, held), cut_planner_useful_end(machine, held));
     if (forced != 0 || !retention->forced) {
         note_blocked(retention, forced != 0 && kept < last && (space.end == 0 || !fits));
+    }
+    if (!retention->forced) {
+        retention->exhausted_since_ms = 0;
+    } else if (retention->exhausted_since_ms == 0 &&
+               (first >= last || spared.stays || retention->blocked)) {
+        retention->exhausted_since_ms = retention->looked_ms;
     }
     // It is known before the disk fills up, because fast sends would take it between two looks.
     retention->space_needed = forced == 0 || space.end != 0
@@ -527,7 +504,6 @@ static void propose(struct retention *retention, const struct operation_cut *cut
     ASSERT(cut->position % SEGMENT_SIZE == 0);
     progress_log_some(
         broker); // Otherwise the CUT records messages as lost that were just consumed.
-    retention->sparing_since_ms = 0;
     if (proposer_begin(&broker->proposer, 64, &entry) != STATUS_OK) {
         return; // The next look repeats it.
     }

@@ -10,7 +10,7 @@
  * A trim waits for the packs of the messages that outlast it, and with an archive for the backup.
  * Only the rule for full disks gives up waiting, and only if they cannot be written. Until then a
  * full disk rejects sends.
- * A trim also waits until unfinished work is spared (core/backlogs).
+ * A trim also waits until unfinished work is spared (core/backlogs), and never gives that up.
  *
  * A group that copies an Apache broker loses nothing to the last two rules: its copy waits instead.
  * Loop thread only. */
@@ -41,9 +41,9 @@ struct retention {
     bool blocked;            /* And bodies that cannot be relocated keep the oldest segment. */
     uint64_t space_needed;   /* Free bytes that early deletion needs first, and sends must leave. */
     uint64_t freeing_age_ms; /* While blocked: the retention by age that frees it; 0: none does. */
-    /* Since when sparing alone has held up the trim of a full disk; 0: it does not. Monotonic. */
-    uint64_t sparing_since_ms;
-    uint64_t cramped_since_ms; /* The same since the disk has had no room for large copies. */
+    /* When early deletion ran out of messages that it may delete, since the disk has been filling
+     * up; 0: it has not. Monotonic. */
+    uint64_t exhausted_since_ms;
     struct relocator relocator;
 };
 

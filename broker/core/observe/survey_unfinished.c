@@ -1,9 +1,11 @@
-/* Reports the unfinished work that retention will delete, and the work that it has deleted. */
+/* Reports the unfinished work that fills the disk or that retention will delete, and the work that
+ * it has deleted. */
 #include "broker/core/backlogs/backlogs.h"
 #include "broker/core/broker.h"
 #include "broker/core/observe/loss_json.h"
 #include "broker/core/observe/survey.h"
 #include "broker/core/stats/deadline_json.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/state/feature.h"
 #include "common/base/scoped.h"
 #include "common/remoting/body_heartbeat.h"
@@ -43,11 +45,25 @@ static void survey_backlog(struct survey *survey, const struct backlog *backlog)
     json_member_int(json, "count", (int64_t)backlog->count);
     json_member_int(json, "lifeMs", (int64_t)backlog->life.ms);
     json_member_bool(json, "sparing", spare_ms != 0);
-    json_member_bool(json, "lacksSpace", backlog->refused || backlog->life.ms < spare_ms);
     json_member_bool(json, "lacksLevel", !machine_has(broker->machine, CAPABILITY_SPARING));
     deadline_put(json, backlog_deadline_ms(broker, backlog), backlog->life.rule,
                  broker_now_ms(broker));
     observation_end(&survey->report);
+}
+
+static void survey_filling(struct survey *survey, const struct backlog *backlog)
+{
+    struct json_writer *json = &survey->report.json;
+    const struct subscription_row *row =
+        work_subscription(survey->broker->machine, &backlog->owner);
+    bool stops = row != NULL && list_linked(&row->stopping);
+    if (begin(survey, stops ? OBSERVED_TOPIC_STOPPED : OBSERVED_BACKLOG_FILLS_DISK,
+              &backlog->owner)) {
+        json_member_text(json, "work", slice_text(work_kind_name(backlog->owner.kind)));
+        json_member_int(json, "count", (int64_t)backlog->count);
+        json_member_int(json, "fullTime", (int64_t)backlog->full_ms);
+        observation_end(&survey->report);
+    }
 }
 
 static void survey_losses(struct survey *survey, const struct buf *awaited, enum work_kind kind)
@@ -70,7 +86,11 @@ void survey_unfinished(struct survey *survey)
     static const enum work_kind order[] = {WORK_TRANSACTIONS, WORK_DEAD_LETTERS, WORK_MESSAGES};
     static_assert(sizeof order / sizeof order[0] == WORK_KINDS, "every kind is reported");
     const struct backlog *const *backlogs;
-    size_t count = backlogs_at_risk(survey->broker, &backlogs);
+    size_t count = backlogs_filling(survey->broker, &backlogs);
+    for (size_t i = 0; i < count && survey_spend(survey, 1); i++) {
+        survey_filling(survey, backlogs[i]);
+    }
+    count = backlogs_at_risk(survey->broker, &backlogs);
     SCOPED(buf_close) struct buf awaited = {0};
     losses_awaited(survey->broker, &awaited);
     count = survey_spend(survey, count) ? count : SURVEY_STEPS_MAX;

@@ -4,6 +4,7 @@
 #include "broker/core/broker.h"
 #include "broker/core/stats/meters.h"
 #include "broker/machine/consumers/losses.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/transactions/transaction_states.h"
 #include "common/base/min_max.h"
 #include "common/base/scoped.h"
@@ -56,7 +57,6 @@ struct work_figures work_figures_read(const struct broker *broker)
     }
     figures.oldest_in_doubt_ms = oldest_in_doubt_ms(broker);
     figures.spared_bytes = backlogs_spared_size(broker, NULL);
-    figures.spared_limit_bytes = backlogs_budget(broker);
     return figures;
 }
 
@@ -94,5 +94,45 @@ void work_series_fill(const struct broker *broker, struct series *table)
     }
     while (next < risk_count) {
         add_risk(table, broker, risks[next++]);
+    }
+}
+
+static void add_owed(struct series *table, const struct broker *broker,
+                     const struct backlog *backlog)
+{
+    const struct subscription_row *row = work_subscription(broker->machine, &backlog->owner);
+    if (backlog->owner.kind != WORK_MESSAGES ||
+        (row != NULL && row->muted && backlog->full_ms == 0)) {
+        return;
+    }
+    uint64_t *values = series_values(table, backlog->owner.group, backlog->owner.topic);
+    uint64_t age_ms = timekeeper_age_ms(broker, u64_min(backlog->oldest_ms, broker_now_ms(broker)));
+    values[METERED_OWED_AGE] = u64_max(values[METERED_OWED_AGE], age_ms / 1000);
+    values[METERED_FULL_TIME] = u64_max(values[METERED_FULL_TIME], backlog->full_ms / 1000);
+    values[METERED_STOPS] |= row != NULL && list_linked(&row->stopping);
+}
+
+/* The names go first to backlogs that fill the disk, and last to subscriptions without a backlog.
+ */
+void owed_series_fill(const struct broker *broker, struct series *table)
+{
+    const struct backlog *const *filling;
+    for (size_t i = backlogs_filling(broker, &filling); i-- > 0;) {
+        add_owed(table, broker, filling[i]);
+    }
+    MAP_FOREACH(node, backlogs_all(broker))
+    {
+        add_owed(table, broker, CONTAINER_OF(node, struct backlog, node));
+    }
+    MAP_FOREACH(node, machine_subscriptions(broker->machine))
+    {
+        const struct subscription_row *row = CONTAINER_OF(node, struct subscription_row, node);
+        if (table->rows.count >= table->max) {
+            break;
+        }
+        if (row->served_ms != 0 && !row->muted &&
+            !group_is_untracked(broker->machine, row->group)) {
+            (void)series_values(table, row->group, row->topic);
+        }
     }
 }

@@ -14,7 +14,6 @@ struct work_figures {
     uint64_t lost[WORK_KINDS];        /* Awaited, and not dismissed. */
     uint64_t lost_total[WORK_KINDS];
     uint64_t spared_bytes;
-    uint64_t spared_limit_bytes;
     /* These two leave out the transactions whose checker has said "rollback". */
     uint64_t awaiting_operator;
     uint64_t oldest_in_doubt_ms; /* An age. */
@@ -26,5 +25,7 @@ struct work_figures work_figures_read(const struct broker *broker);
 /* The same for each group, as the rows of METER_UNFINISHED. Call it on the leader, with an empty
  * table. */
 void work_series_fill(const struct broker *broker, struct series *table);
+/* The rows of METER_OWED, on the same terms. */
+void owed_series_fill(const struct broker *broker, struct series *table);
 
 #endif

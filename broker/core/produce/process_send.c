@@ -27,6 +27,7 @@
 #include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
 #include "broker/core/txn/txn_service.h"
+#include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
@@ -129,6 +130,13 @@ static enum status check(struct broker *broker, struct request *request, struct 
         return request_fail(request, STATUS_NO_PERMISSION,
                             "clients may not send to the system topic %.*s",
                             SLICE_ARGS(header->topic));
+    }
+    const struct subscription_row *owing = subscription_stopping(broker->machine, header->topic);
+    if (owing != NULL) {
+        return request_fail(request, STATUS_DISK_FULL,
+                            "a backlog fills the disks; add space, let its group catch up, or "
+                            "give it up with `raftmq group unsubscribe %.*s %.*s`",
+                            SLICE_ARGS(owing->group), SLICE_ARGS(owing->topic));
     }
     if (body_size > broker->settings->message_body_max) {
         return request_fail(request, STATUS_MESSAGE_ILLEGAL,

@@ -23,6 +23,7 @@ enum meter {
     METER_TOPIC_BYTES,  /* Bytes in use, by topic and enum metered_place. */
     /* Work at risk and lost, by its group. A row's topic holds the kind of work. */
     METER_UNFINISHED,
+    METER_OWED, /* Backlogs, by consumer group and topic. */
     METER_COUNT,
 };
 
@@ -36,6 +37,8 @@ enum { METERED_LAG, METERED_WAITING, METERED_IN_FLIGHT };
 enum { METERED_DELAYED, METERED_DELAY_MS, METERED_REJECTED };
 /* And those in a METER_UNFINISHED row. */
 enum { METERED_DEADLINE_MS, METERED_LOST };
+/* Those in a METER_OWED row. The times are in seconds. */
+enum { METERED_OWED_AGE, METERED_FULL_TIME, METERED_STOPS };
 
 struct meters {
     struct series tables[METER_COUNT];

@@ -7,6 +7,7 @@
 #ifndef BROKER_FEATURES_TIERING_TIERING_H
 #define BROKER_FEATURES_TIERING_TIERING_H
 
+#include "broker/core/backlogs/spare_rule.h"
 #include "broker/core/broker.h"
 #include "broker/core/service.h"
 #include "broker/features/tiering/requests/readers/history_reader.h"
@@ -42,14 +43,14 @@ uint64_t history_survey(struct broker *broker, const struct history_demand *dema
 struct spare_demand {
     uint64_t due;        /* Retention wants to trim the log up to this position, */
     enum loss_rule rule; /* by this rule. */
-    uint64_t copy_max;   /* As spare_copy_max(). */
-    bool drops;          /* The trim takes what exceeds that, instead of waiting for room. */
+    struct copy_limits copies;
 };
 
 struct spare_limit {
     uint64_t position; /* A trim up to here loses nothing that is spared. */
     /* Messages just below it get no pack, and later ones can get theirs only after that trim. */
     bool awaits_trim;
+    bool stays; /* The next segment has more to copy than the limits allow, so the log keeps it. */
 };
 
 /* As history_survey(), and after it, for the unfinished messages that retention spares. */

@@ -3,10 +3,6 @@
 #include "broker/host/group_internal.h"
 #include "broker/host/rules/common_level.h"
 #include "broker/machine/state/feature.h"
-#include "common/base/config.h"
-
-#include <inttypes.h>
-#include <stdio.h>
 
 /* Whether no command has been applied yet. A serving leader has applied its whole log, so there
  * this means that the log has no command. */
@@ -52,27 +48,6 @@ static uint32_t logged_level(struct group_host *host)
     return found ? operation.feature_level : 0;
 }
 
-/* Only a new cluster may begin to spare unfinished work, and a leader whose file lacked the setting
- * would delete that work. So the first broker group, which is founded just once, stores the
- * setting, and the cluster record spreads it. */
-static void put_initial_settings(const struct group_host *host, uint32_t level, struct buf *entry)
-{
-    const struct config *config = host->settings->config;
-    const struct group_settings *group = host->broker.group;
-    int64_t spare_ms = config_integer(config, "initialUnfinishedReservedTimeMs");
-    if (spare_ms == 0 || group->metadata || group->number != 0 ||
-        !LEVEL_HAS(level, CAPABILITY_SPARING) ||
-        config_is_set(config, live_key_name(LIVE_SPARE_MS))) {
-        return;
-    }
-    char text[24];
-    const struct item_key key = live_item_key(LIVE_SPARE_MS, LIVE_FROM_CLUSTER);
-    snprintf(text, sizeof text, "%" PRId64, spare_ms);
-    // Any stamp of an operator wins, as a standby's source may have one from before this start.
-    entry_put_item(entry, &(struct operation_item){ITEM_SET, STAMP_WEAK + 1, item_key_slice(&key),
-                                                   slice_text(text)});
-}
-
 /* Proposes the first feature level directly to Raft, because the proposer takes entries only from a
  * leader that already serves. */
 static void propose(struct group_host *host, uint32_t level)
@@ -81,7 +56,6 @@ static void propose(struct group_host *host, uint32_t level)
     timekeeper_on_leading(&host->broker); // Take the entry's time from a majority of clocks.
     entry_begin(&entry);
     entry_put_feature_level(&entry, level);
-    put_initial_settings(host, level, &entry);
     entry_finish(&entry, broker_now_ms(&host->broker));
     host->founding.level = level;
     replica_host_require_level(host->replica, level);

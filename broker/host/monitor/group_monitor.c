@@ -215,6 +215,7 @@ void group_monitor_tick(struct group_host *host, uint64_t now)
     if (now >= monitor->scan_due_ms && meters_scan(&monitor->meters, &host->broker)) {
         if (broker_leads(&host->broker)) {
             work_series_fill(&host->broker, &monitor->meters.tables[METER_UNFINISHED]);
+            owed_series_fill(&host->broker, &monitor->meters.tables[METER_OWED]);
         }
         struct group_series *series = mem_zalloc(sizeof *series);
         for (size_t i = 0; i < METER_COUNT; i++) {

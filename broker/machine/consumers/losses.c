@@ -279,6 +279,7 @@ void apply_loss_dismiss(struct machine *machine, const struct operation *operati
             // The operator knows only of the absence that the record is about.
             struct subscription_row *row = work_subscription(machine, &loss->owner);
             if (row != NULL && row->served_ms < loss->deleted_ms) {
+                row->dismissed |= !row->muted && machine_has(machine, CAPABILITY_OWED_STAYS);
                 subscription_mute(machine, row);
             }
             kv_batch_delete(machine->deletes, node->key);

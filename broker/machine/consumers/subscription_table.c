@@ -1,7 +1,7 @@
 /* The table of subscriptions. A row's key is KEY_SUBSCRIPTION, the group, a NUL and the topic. Its
  * value is a list of u64:
  *
- *   served time, flags (1 lapsed, 2 muted, 4 begun, 8 pops),
+ *   served time, flags (1 lapsed, 2 muted, 4 begun, 8 pops, 16 dismissed, 32 stopping),
  *   of the missed messages: count, rule, first and last store time, first and last deletion,
  *   the time of forgotten filters, and the numbers of queues, gaps and filters,
  *   the times of the last rewind, and of the last deletion of retries or dead letters,
@@ -23,7 +23,14 @@
 #include <stdlib.h>
 
 enum { HEAD_SIZE = 120, RANGE_SIZE = 24, GAP_SIZE_ABOUT = 56 };
-enum { FLAG_LAPSED = 1, FLAG_MUTED = 2, FLAG_BEGUN = 4, FLAG_POPS = 8 };
+enum {
+    FLAG_LAPSED = 1,
+    FLAG_MUTED = 2,
+    FLAG_BEGUN = 4,
+    FLAG_POPS = 8,
+    FLAG_DISMISSED = 16,
+    FLAG_STOPPING = 32
+};
 
 static struct key key_of(struct slice group, struct slice topic)
 {
@@ -132,6 +139,7 @@ static void forget(struct subscription_table *table, struct subscription_row *ro
     name_lists_remove(&table->by_topic, &row->same_topic);
     name_lists_remove(&table->by_group, &row->same_group);
     list_remove(&row->dirty);
+    list_remove(&row->stopping);
     trail_close(table, &row->trail);
     free(row->queues);
     free(row);
@@ -211,7 +219,9 @@ static struct slice encode(const struct subscription_row *row, struct buf *out)
     const uint64_t head[HEAD_SIZE / 8] = {
         row->served_ms,
         (row->lapsed ? FLAG_LAPSED : 0U) | (row->muted ? FLAG_MUTED : 0U) |
-            (row->begun ? FLAG_BEGUN : 0U) | (trail->pops ? FLAG_POPS : 0U),
+            (row->begun ? FLAG_BEGUN : 0U) | (trail->pops ? FLAG_POPS : 0U) |
+            (row->dismissed ? FLAG_DISMISSED : 0U) |
+            (list_linked(&row->stopping) ? FLAG_STOPPING : 0U),
         missed->count,
         missed->eviction.rule,
         missed->eviction.first_ms,
@@ -317,6 +327,10 @@ enum status subscription_load(struct machine *machine, struct slice key, struct 
     row->lapsed = (head[1] & FLAG_LAPSED) != 0;
     row->muted = (head[1] & FLAG_MUTED) != 0;
     row->begun = (head[1] & FLAG_BEGUN) != 0;
+    row->dismissed = (head[1] & FLAG_DISMISSED) != 0;
+    if ((head[1] & FLAG_STOPPING) != 0) {
+        list_append(&machine->subscriptions.stopping, &row->stopping);
+    }
     row->missed =
         (struct missed){head[2], {(enum loss_rule)head[3], head[4], head[5]}, head[6], head[7]};
     row->trail.pops = (head[1] & FLAG_POPS) != 0;

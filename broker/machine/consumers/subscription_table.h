@@ -5,12 +5,13 @@
 
 #include "broker/machine/consumers/subscriptions.h"
 
-/* Valid once `dirty` is initialized. */
+/* Valid once `dirty` and `stopping` are initialized. */
 struct subscription_table {
     struct map rows;
     struct map by_topic; /* name_lists.h */
     struct map by_group;
     struct list dirty;
+    struct list stopping;
     /* Of all rows: */
     size_t range_count;
     size_t gap_count;

@@ -26,6 +26,29 @@ int64_t subscription_end(const struct subscription_row *row, int32_t queue_id)
     return (uint32_t)queue_id < row->queue_count ? row->queues[queue_id].end : 0;
 }
 
+bool subscription_is_abandoned(const struct subscription_row *row)
+{
+    return row != NULL && row->muted && !row->dismissed;
+}
+
+const struct list *stopping_subscriptions(const struct machine *machine)
+{
+    return &machine->subscriptions.stopping;
+}
+
+const struct subscription_row *subscription_stopping(const struct machine *machine,
+                                                     struct slice topic)
+{
+    LIST_FOREACH(at, &machine->subscriptions.stopping)
+    {
+        const struct subscription_row *row = CONTAINER_OF(at, struct subscription_row, stopping);
+        if (slice_equals(row->topic, topic)) {
+            return row;
+        }
+    }
+    return NULL;
+}
+
 bool group_is_untracked(const struct machine *machine, struct slice name)
 {
     if (!machine_has(machine, CAPABILITY_SUBSCRIPTIONS)) {
@@ -41,7 +64,7 @@ bool group_is_untracked(const struct machine *machine, struct slice name)
 static void serve(struct machine *machine, struct subscription_row *row)
 {
     row->served_ms = machine->meta.clock_ms;
-    row->lapsed = row->muted = false;
+    row->lapsed = row->muted = row->dismissed = false;
     if (row->missed.count > 0) {
         losses_record_missed(machine, &(struct work_owner){WORK_MESSAGES, row->group, row->topic},
                              &row->missed);
@@ -158,6 +181,21 @@ void apply_lapse(struct machine *machine, const struct operation *operation,
         result->status = STATUS_STALE;
     } else if (!lapse(machine, row, topic_find(machine, told->topic))) {
         result->status = STATUS_LIMIT;
+    }
+}
+
+void apply_stop_topic(struct machine *machine, const struct operation *operation,
+                      struct operation_result *result)
+{
+    const struct operation_stop_topic *told = &operation->stop_topic;
+    struct subscription_row *row = subscription_find(machine, told->group, told->topic);
+    result->status = row == NULL ? STATUS_NOT_FOUND : STATUS_OK;
+    if (row != NULL) {
+        list_remove(&row->stopping);
+        if (told->stops) {
+            list_append(&machine->subscriptions.stopping, &row->stopping);
+        }
+        subscription_touch(machine, row);
     }
 }
 

@@ -27,8 +27,10 @@ struct subscription_row {
     struct slice topic;
     /* When the log last showed a consumer or a moving offset. */
     uint64_t served_ms;
-    bool lapsed; /* It has been unserved for so long that it is owed no further message. */
-    bool muted;  /* The operator knows of this absence, so its losses go to `missed`. */
+    bool lapsed;          /* It has been unserved for so long that it is owed no further message. */
+    bool muted;           /* The operator knows of this absence, so its losses go to `missed`. */
+    bool dismissed;       /* It was muted at feature level 9 or later, which gives up no message. */
+    struct list stopping; /* Linked while its backlog stops sends to the topic. */
     struct missed missed;
     struct trail trail;
     /* These are this replica's own, and apply never reads them. All but the first are by its
@@ -57,6 +59,15 @@ struct subscription_row *subscription_find(const struct machine *machine, struct
 /* The rows, also those with only a trail, as struct subscription_row.node, in no particular order.
  */
 const struct map *machine_subscriptions(const struct machine *machine);
+
+/* The rows whose backlogs stop sends to their topics, as struct subscription_row.stopping. */
+const struct list *stopping_subscriptions(const struct machine *machine);
+/* Returns one that stops this topic, or NULL. */
+const struct subscription_row *subscription_stopping(const struct machine *machine,
+                                                     struct slice topic);
+
+/* Whether it was muted before feature level 9, and has not been served since. Accepts NULL. */
+bool subscription_is_abandoned(const struct subscription_row *row);
 
 /* The last time of service that this replica knows of; 0 if there is none. Accepts NULL. */
 uint64_t subscription_served_ms(const struct subscription_row *row);

@@ -13,7 +13,7 @@ enum loss_rule {
     LOSS_BY_DISK = 3,
     LOSS_BY_TOPIC = 4,       /* The topic's own retention. */
     LOSS_BY_SPARE_TIME = 5,  /* They were spared, and their time is over. */
-    LOSS_BY_SPARE_SPACE = 6, /* They were spared, and their backlog no longer fits. */
+    LOSS_BY_SPARE_SPACE = 6, /* Only stored: they outgrew a share of the disk. */
     LOSS_RULE_LAST = LOSS_BY_SPARE_SPACE,
 };
 

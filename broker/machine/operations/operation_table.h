@@ -206,6 +206,12 @@ struct operation_lapse {
     uint64_t served_ms; /* STATUS_STALE if it has been served since. */
 };
 
+struct operation_stop_topic {
+    struct slice group;
+    struct slice topic;
+    bool stops;
+};
+
 /* UNSUBSCRIBE deletes the group's offsets and deliveries in the topic, or gets STATUS_NOT_FOUND. */
 struct operation_unsubscribe {
     struct slice group;
@@ -888,6 +894,10 @@ struct operation_receipts {
         (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_lapse, foresee_nothing, any_body,      \
         MAP, TEXT(lapse.group, GROUP_NAME_MAX), TEXT(lapse.topic, TOPIC_NAME_DERIVED_MAX),         \
         INT(lapse.served_ms))                                                                      \
+    OWN(STOP_TOPIC, 110, stop_topic, "A backlog begins or ceases to stop sends to its topic.",     \
+        (OWED_STAYS, 1, 1, LEADER, HELD, NONE, 0), apply_stop_topic, foresee_nothing, any_body,    \
+        MAP, TEXT(stop_topic.group, GROUP_NAME_MAX),                                               \
+        TEXT(stop_topic.topic, TOPIC_NAME_DERIVED_MAX), INT(stop_topic.stops))                     \
     OWN(UNSUBSCRIBE, 99, unsubscribe, "An operator ends one subscription.",                        \
         (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_unsubscribe, foresee_nothing, any_body,\
         MAP, TEXT(unsubscribe.group, GROUP_NAME_MAX),                                              \

@@ -2,7 +2,6 @@
  * the log. */
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged/paged.h"
-#include "broker/machine/retention/log_sizes.h"
 #include "broker/machine/state/feature.h"
 
 #include <limits.h>
@@ -131,24 +130,6 @@ enum status machine_segment_usage(const struct machine *machine, uint64_t number
         }
     }
     return status;
-}
-
-uint64_t machine_topic_size_from(const struct machine *machine, const struct topic *topic,
-                                 uint64_t position)
-{
-    enum { SEGMENTS_MAX = 64 };
-    const struct topic_usage usage = topic_usage(topic);
-    uint64_t size = usage.log + usage.store + usage.archive;
-    uint64_t first = machine->meta.cut_position / SEGMENT_SIZE;
-    for (uint64_t number = first; number < position / SEGMENT_SIZE && number < first + SEGMENTS_MAX;
-         number++) {
-        struct slice row;
-        bool found = usage_get(machine, number, &row) == STATUS_OK;
-        for (size_t at = 0; found && at < row.size; at += USAGE_ITEM_SIZE) {
-            size -= le64_get(row.data + at) == topic->id ? le64_get(row.data + at + 8) : 0;
-        }
-    }
-    return size;
 }
 
 uint32_t machine_expired_messages(const struct machine *machine, uint64_t end,

@@ -50,6 +50,8 @@
     X(CHECKER_PREMATURE, "checker-premature")                                                      \
     X(UNFINISHED_AT_RISK, "unfinished-at-risk")                                                    \
     X(UNFINISHED_LOST, "unfinished-lost")                                                          \
+    X(BACKLOG_FILLS_DISK, "backlog-fills-disk")                                                    \
+    X(TOPIC_STOPPED, "topic-stopped")                                                              \
     X(SUBSCRIPTION_UNSERVED, "subscription-unserved")                                              \
     X(SUBSCRIPTIONS_ABANDONED, "subscriptions-abandoned")                                          \
     X(REQUESTS_REJECTED, "requests-rejected")                                                      \

@@ -19,7 +19,6 @@ replicationFactor: 3
 # Append a name to add a group. The order gives the ports, so a retired group stays listed.
 brokerGroups: [broker-a, broker-b, broker-c]
 # Further keys of docs/reference/settings.md, such as `fileReservedTime: 7d`.
-# A new cluster keeps unfinished work for 30 days, unless `unfinishedReservedTimeMs` is set here.
 settings: {}
 # The route polling interval of your clients. Drains and moves wait that long for them.
 clientRefreshSeconds: 30

@@ -568,7 +568,8 @@ class ApplicationFindings(unittest.TestCase):
                      "subscriptions-abandoned", "findings-omitted", "requests-rejected",
                      "next-start-fails"}
         self.assertEqual(codes - elsewhere, {code for code, *_ in MISTAKES.values()})
-        codes |= elsewhere | {"unfinished-at-risk", "unfinished-lost"}  # test_loss_reports.py
+        codes |= elsewhere | {"unfinished-at-risk", "unfinished-lost",  # test_loss_reports.py
+                              "backlog-fills-disk", "topic-stopped"}  # test_owed_stays.py
         chinese = (ROOT / "broker/http/console/zh-applications.js").read_text()
         self.assertEqual(codes, set(re.findall(r'^  "([a-z-]+)": \[', chinese, re.MULTILINE)))
 

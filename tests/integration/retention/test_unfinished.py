@@ -12,11 +12,9 @@ import pytest
 from tests.integration.remoting import messages, pull, read_queue, send_fields
 from tests.testkit.archive import backups
 from tests.testkit.archive.archives import DirectoryArchive
-from tests.testkit.cli.dev import Dev
 from tests.testkit.cli.manual import Manual
 from tests.testkit.clients.operations import call, end, send_half
 from tests.testkit.cluster import BINARIES, wait_for
-from tests.testkit.clusters.record import wait_current
 from tests.testkit.clusters.rounds import wait_rounds
 from tests.testkit.clusters.trimming import (
     SHORT_RETENTION,
@@ -103,20 +101,9 @@ def spare_times(cluster):
         cluster.cli("config", "get", "unfinishedReservedTimeMs", "-ojson"))}
 
 
-def test_dev_begins_with_the_rule_on_in_every_group(tmp_path):
-    with Dev(tmp_path, 3) as dev:
-        wait_for("the setting", lambda: spare_times(dev) == {THIRTY_DAYS})
-
-
-def test_the_initial_setting_leaves_an_existing_cluster_alone(start_cluster):
-    cluster = start_cluster(nodes=1, groups=1, spare_groups=1)
-    cluster.stop(1)
-    cluster.settings["initialUnfinishedReservedTimeMs"] = "30d"
-    cluster.start(1)
-    cluster.wait_ready()
-    wait_current(cluster)
-    cluster.cli_when_well("broker-group", "add", "broker-b", "--yes")
-    assert spare_times(cluster) == {"0"}
+def test_an_old_file_with_the_initial_setting_still_starts(start_cluster):
+    cluster = start_cluster(nodes=1, groups=1, conf="initialUnfinishedReservedTimeMs=30d\n")
+    assert spare_times(cluster) == {THIRTY_DAYS}
 
 
 @contextlib.contextmanager

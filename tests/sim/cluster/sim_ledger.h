@@ -239,6 +239,7 @@ struct ledger_counts {
     uint64_t lost_by[LOSS_RULE_LAST + 1]; /* Unfinished, as the next five. */
     uint64_t lost_pops;
     uint64_t lost_retries;
+    uint64_t topic_stops;
     uint64_t lapses;
     uint64_t returns; /* After a lapse. */
     uint64_t lost_letters;

@@ -5,7 +5,6 @@
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
-#include "tests/sim/cluster/sim_sparing.h"
 #include "tests/sim/os/sim_world.h"
 
 #include <inttypes.h>
@@ -80,7 +79,6 @@ void ledger_apply_delayed(struct ledger_group *group, const struct operation *op
         sim_violation("log", "a delayed message at %" PRIu64 " of %s cannot be decoded", position,
                       group->name.text);
     }
-    sim_sparing_note_stored(group, message.topic, size);
     if (!ledger_queue_exists(group, message.topic, message.queue_id)) {
         return;
     }

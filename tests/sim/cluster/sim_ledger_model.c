@@ -9,10 +9,10 @@
 #include "tests/sim/cluster/sim_history.h"
 #include "tests/sim/cluster/sim_idempotent.h"
 #include "tests/sim/cluster/sim_ledger_internal.h"
+#include "tests/sim/cluster/sim_ledger_work.h"
 #include "tests/sim/cluster/sim_levels.h"
 #include "tests/sim/cluster/sim_lite.h"
 #include "tests/sim/cluster/sim_lmq.h"
-#include "tests/sim/cluster/sim_sparing.h"
 #include "tests/sim/os/sim_world.h"
 
 #include <inttypes.h>
@@ -154,7 +154,6 @@ static void apply_message(struct ledger_group *group, const struct operation *op
         item.kind = ledger_tag_read(message.body, &item.id);
         item.body_crc = crc32c(0, message.body.data, message.body.size);
         ledger_append(group, message.topic, message.queue_id, &item);
-        sim_sparing_note_stored(group, message.topic, size);
         bool dead = topic_is_dead_letter(message.topic);
         if (item.kind == LEDGER_PLAIN && !dead) {
             ledger_count_copy(group, item.id);
@@ -191,7 +190,6 @@ static void apply_half(struct ledger_group *group, const struct operation *opera
     if (topic_find(group, message.topic) == NULL) {
         return;
     }
-    sim_sparing_note_stored(group, message.topic, size);
     uint64_t checked_ms = group->clock_ms + operation->half.first_check_ms;
     struct ledger_half named = {
         .position = position + (operation->type == OPERATION_HALF_DELAYED ? HALF_DELAYED_PREFIX_SIZE
@@ -630,6 +628,9 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
     case OPERATION_SERVE:
     case OPERATION_LAPSE:
         ledger_work_apply(group, operation);
+        return;
+    case OPERATION_STOP_TOPIC:
+        ledger_counts()->topic_stops += operation->stop_topic.stops;
         return;
     case OPERATION_BACKUP:
     case OPERATION_RECEIPTS:

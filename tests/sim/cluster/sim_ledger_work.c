@@ -270,7 +270,7 @@ void ledger_work_delete(struct ledger_group *group, struct ledger_queue *queue, 
             work->unowed++;
         }
         // A later reader may come too late for a trim.
-        if (work->reads_from <= item->position && is_owed(work, item)) {
+        if (work->reads_from <= item->position && is_owed(work, item) && !work->abandoned) {
             sim_sparing_check_loss(group, &work->owner, item->logged_ms);
         }
         ledger_work_lose(group, &work->owner, item->logged_ms);

@@ -214,7 +214,7 @@ static void add_result(struct sim_result *total, const struct sim_result *one)
     X("lost by disk", r->ledger.lost_by[LOSS_BY_DISK])                                             \
     X("lost by topic", r->ledger.lost_by[LOSS_BY_TOPIC])                                           \
     X("lost by spare time", r->ledger.lost_by[LOSS_BY_SPARE_TIME])                                 \
-    X("lost by spare space", r->ledger.lost_by[LOSS_BY_SPARE_SPACE])                               \
+    X("topics stopped", r->ledger.topic_stops)                                                     \
     X("lost pops", r->ledger.lost_pops)                                                            \
     X("subscriptions lapsed", r->ledger.lapses)                                                    \
     X("returns after a lapse", r->ledger.returns)                                                  \

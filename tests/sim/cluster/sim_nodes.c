@@ -225,10 +225,7 @@ static uint32_t feature_level_max(const struct sim_plan *plan)
 static size_t add_feature_settings(char texts[SETTINGS_MAX][TEXT_SIZE + 32], size_t count)
 {
     const struct sim_plan *plan = cluster.plan;
-    if (plan->spare_ms > 0) {
-        SET("unfinishedReservedTimeMs=%" PRIu64, plan->spare_ms);
-        SET("unfinishedDiskRatio=%u", plan->spare_percent);
-    }
+    SET("unfinishedReservedTimeMs=%" PRIu64, plan->spare_ms);
     if (plan->history) {
         SET("historyCacheSize=%u", plan->history_cache_size);
     }

@@ -333,8 +333,7 @@ void sim_plan_print(const struct sim_plan *plan)
         sim_tell("plan", "%u orderly consumers", plan->orderly_consumers);
     }
     if (plan->spare_ms > 0) {
-        sim_tell("plan", "spares for %" PRIu64 " ms, in %u %% of the disk", plan->spare_ms,
-                 plan->spare_percent);
+        sim_tell("plan", "spares for %" PRIu64 " ms", plan->spare_ms);
     }
     if (plan->slave_read_lag > 0) {
         sim_tell("plan", "consumers that lag by %" PRIu64 " bytes read from followers",

@@ -124,7 +124,6 @@ struct sim_plan {
     uint64_t local_retention_ms; /* With an archive. */
     uint64_t spare_ms;           /* 0: retention spares nothing. */
     uint64_t disk_size;          /* 0: each node draws a large one. */
-    uint32_t spare_percent;
     uint32_t history_cache_size;
     size_t cache_size;
     uint64_t sync_us;

@@ -314,10 +314,24 @@ static void check_cut(const struct operation_cut *cut)
     deciding = NULL;
 }
 
+static void check_stop(const struct operation_stop_topic *stop)
+{
+    bool crowded = false;
+    for (size_t i = 0; i < sim_node_count(); i++) {
+        crowded |= sim_node_host(i)->disk_faults.peak_percent > 50;
+    }
+    if (stop->stops && !crowded) {
+        sim_violation(PROMISE, "%.*s is stopped, but the disks have space",
+                      SLICE_ARGS(stop->topic));
+    }
+}
+
 void __wrap_entry_put(struct buf *entry, enum operation_type type, const void *body)
 {
     if (type == OPERATION_CUT) {
         check_cut(body);
+    } else if (type == OPERATION_STOP_TOPIC) {
+        check_stop(body);
     }
     __real_entry_put(entry, type, body);
 }

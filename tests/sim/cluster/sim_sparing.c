@@ -2,9 +2,7 @@
 
 #include "broker/features/tiering/state/packs.h"
 #include "common/base/min_max.h"
-#include "tests/sim/cluster/sim_faults.h"
 #include "tests/sim/cluster/sim_lite.h"
-#include "tests/sim/cluster/sim_nodes.h"
 
 #include <inttypes.h>
 
@@ -14,8 +12,7 @@ enum { TOPICS_KNOWN_MAX = 32, SMALL_DISK_SEGMENTS = 128 };
 
 struct known_topic {
     struct name name;
-    uint64_t shortest_ms;              /* Of the retentions that it was ever given; 0: none. */
-    uint64_t sizes[LEDGER_GROUPS_MAX]; /* All that was ever stored, so no backlog is larger. */
+    uint64_t shortest_ms; /* Of the retentions that it was ever given; 0: none. */
 };
 
 static struct {
@@ -28,9 +25,10 @@ void sim_sparing_draw(struct sim_plan *plan)
 {
     plan->spare_ms =
         plan->scale * (sim_one_in(SIM_FAULT, 3) ? sim_between(SIM_FAULT, 4000, 12000) : 3600000);
-    const bool tight = plan->unfinished && sim_one_in(SIM_FAULT, 2); // Then backlogs compete.
-    plan->spare_percent = tight ? 1 : 10;
-    plan->disk_size = tight ? (uint64_t)plan->groups * SMALL_DISK_SEGMENTS * SEGMENT_SIZE : 0;
+    if (plan->unfinished && sim_one_in(SIM_FAULT, 2)) { // Then a backlog can stop its topic.
+        plan->disk_size = (uint64_t)plan->groups * SMALL_DISK_SEGMENTS * SEGMENT_SIZE;
+        plan->crowded = true;
+    }
 }
 
 void sim_sparing_open(const struct sim_plan *plan)
@@ -50,51 +48,23 @@ static struct known_topic *known(struct slice name)
     return &sparing.topics[sparing.count++];
 }
 
-void sim_sparing_note_stored(const struct ledger_group *group, struct slice topic, size_t size)
-{
-    known(topic)->sizes[group - ledger_group_at(0)] += size;
-}
-
 void sim_sparing_note_retention(struct slice topic, uint64_t kept_ms)
 {
     uint64_t *shortest_ms = &known(topic)->shortest_ms;
     *shortest_ms = *shortest_ms == 0 ? kept_ms : u64_min(*shortest_ms, kept_ms);
 }
 
-/* The least that any leader can have had. A disk that rejects sends promises nothing. */
-static uint64_t least_budget(void)
-{
-    uint64_t least = sim_faults_counts()[SIM_FAULT_FULL_DISK] > 0 ? 0 : UINT64_MAX;
-    for (size_t i = 0; i < sim_node_count(); i++) {
-        const struct sim_disk_faults *disk = &sim_node_host(i)->disk_faults;
-        uint64_t room = disk->size / 100 * (100 - disk->peak_percent);
-        least = u64_min(least, room - u64_min(room, sparing.plan->reserve_size));
-        least = u64_min(least, disk->size / 100 * sparing.plan->spare_percent);
-    }
-    return least / sim_group_count();
-}
-
 void sim_sparing_check_loss(const struct ledger_group *group, const struct work_owner *owner,
                             uint64_t since_ms)
 {
     const struct known_topic *topic = known(owner->topic);
-    const ptrdiff_t place = group - ledger_group_at(0);
     uint64_t spare_ms = sparing.plan->spare_ms;
-    uint64_t size = 0;
     spare_ms = topic->shortest_ms == 0 ? spare_ms : u64_min(spare_ms, topic->shortest_ms);
-    if (since_ms <= group->below_level_7_ms || group->clock_ms - since_ms >= spare_ms / 10 * 9) {
-        return;
-    }
-    for (size_t i = 0; i < sparing.count; i++) { // Only smaller backlogs come before it.
-        size += u64_min(sparing.topics[i].sizes[place], topic->sizes[place]);
-    }
-    if (2 * size <= least_budget()) { // The leader only estimates sizes.
-        sim_violation(PROMISE,
-                      "%.*s loses %s of %s in %s after %" PRIu64 " of %" PRIu64
-                      " ms by rule %d, though at most %" PRIu64 " of %" PRIu64 " bytes are needed",
-                      SLICE_ARGS(owner->group), work_kind_name(owner->kind), topic->name.text,
-                      group->name.text, group->clock_ms - since_ms, spare_ms,
-                      (int)group->deletion.rule, size, least_budget());
+    if (since_ms > group->below_level_7_ms && group->clock_ms - since_ms < spare_ms / 10 * 9) {
+        sim_violation(
+            PROMISE, "%.*s loses %s of %s in %s after %" PRIu64 " of %" PRIu64 " ms by rule %d",
+            SLICE_ARGS(owner->group), work_kind_name(owner->kind), topic->name.text,
+            group->name.text, group->clock_ms - since_ms, spare_ms, (int)group->deletion.rule);
     }
 }
 

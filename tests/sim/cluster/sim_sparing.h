@@ -1,4 +1,4 @@
-/* Checks what retention spares: a backlog that clearly fits is never lost, nothing is copied that
+/* Checks what retention spares: nothing owed is lost before its time, nothing is copied that
  * nobody waited for, and the space of finished messages returns. */
 #ifndef TESTS_SIM_CLUSTER_SIM_SPARING_H
 #define TESTS_SIM_CLUSTER_SIM_SPARING_H
@@ -11,8 +11,6 @@ void sim_sparing_draw(struct sim_plan *plan);
 /* Borrows plan. */
 void sim_sparing_open(const struct sim_plan *plan);
 
-/* The log has stored so many bytes for the topic. */
-void sim_sparing_note_stored(const struct ledger_group *group, struct slice topic, size_t size);
 /* An operator asks for this retention of the topic; UINT64_MAX: unlimited. */
 void sim_sparing_note_retention(struct slice topic, uint64_t kept_ms);
 

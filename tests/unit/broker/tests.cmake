@@ -119,6 +119,8 @@ raftmq_unit_test(broker/core/history/topic_retention
                  SOURCES ${HISTORY_SCENE} ${CMAKE_SOURCE_DIR}/tests/support/halves.c LINK raftmq_core)
 raftmq_unit_test(broker/core/history/unfinished
                  SOURCES ${HISTORY_SCENE} ${CMAKE_SOURCE_DIR}/tests/support/halves.c LINK raftmq_core)
+raftmq_unit_test(broker/core/history/owed_stays
+                 SOURCES ${HISTORY_SCENE} ${CMAKE_SOURCE_DIR}/tests/support/halves.c LINK raftmq_core)
 raftmq_unit_test(broker/core/history/subscriptions
                  SOURCES ${HISTORY_SCENE} ${CMAKE_SOURCE_DIR}/tests/support/halves.c LINK raftmq_core)
 raftmq_unit_test(broker/core/history/trails

@@ -29,8 +29,7 @@ struct planner {
     struct broker *broker;
     struct age_limit any;      /* For all messages. */
     struct age_limit unspared; /* For those below their queue's floor. */
-    /* For the runs that were packed only to spare them; NO_LOSS: they count as ordinary ones. */
-    enum loss_rule release;
+    bool releases; /* Runs that were packed only to spare them end when the floor passes them. */
     uint64_t spared_cutoff_ms; /* Such runs end at this age even if the retention has none. */
     uint64_t slack_ms;
     struct expiry_plan *plan;
@@ -115,8 +114,7 @@ static void advance(const struct planner *planner, struct front *front, int64_t 
 static bool pass_run(const struct planner *planner, struct front *front, const struct pack_run *run)
 {
     const struct held_pack *held = machine_pack_find(planner->broker->machine, run->pack_id);
-    bool released =
-        held != NULL && held->pack.class_ms == PACK_CLASS_SPARED && planner->release != NO_LOSS;
+    bool released = held != NULL && held->pack.class_ms == PACK_CLASS_SPARED && planner->releases;
     struct eviction eviction = {NO_LOSS, run->first_ms, run->last_ms};
     // A merged run may reach into the log, where messages stay until their own trim.
     int64_t end =
@@ -131,7 +129,7 @@ static bool pass_run(const struct planner *planner, struct front *front, const s
         advance(planner, front, end, eviction);
     } else if (front->offset < front->floor &&
                (released || run->logged_ms <= planner->unspared.cutoff_ms)) {
-        eviction.rule = released ? planner->release : planner->unspared.rule;
+        eviction.rule = released ? LOSS_BY_SPARE_TIME : planner->unspared.rule;
         advance(planner, front, i64_min(end, front->floor), eviction);
     }
     return front->offset == end;
@@ -165,7 +163,7 @@ static void plan_queue(const struct planner *planner, const struct queue *queue)
     }
     bool overdue = oldest_ms + planner->slack_ms <=
                    u64_max(planner->any.cutoff_ms, planner->unspared.cutoff_ms);
-    if (!overdue && planner->release == NO_LOSS) {
+    if (!overdue && !planner->releases) {
         return;
     }
     struct pack_run run;
@@ -206,13 +204,12 @@ void expiry_plan(struct broker *broker, const struct topic *topic, struct expiry
     if (kept_ms != 0 && spare_ms > kept_ms) {
         planner.any = (struct age_limit){planner.spared_cutoff_ms, .rule = LOSS_BY_SPARE_TIME};
     }
-    if (broker->history->expirer.spared_packs && !topic_outlives_default(broker, topic)) {
-        planner.release = spare_ms == 0 ? LOSS_BY_SPARE_TIME : LOSS_BY_SPARE_SPACE;
-    }
+    planner.releases =
+        broker->history->expirer.spared_packs && !topic_outlives_default(broker, topic);
     planner.any.bound = foreign_bound(machine, topic, planner.any.cutoff_ms);
     planner.unspared.bound = foreign_bound(machine, topic, planner.unspared.cutoff_ms);
     plan->type = machine_has(machine, CAPABILITY_SPARING) ? OPERATION_EVICT : OPERATION_DISCARD;
-    for (uint32_t i = 0; (cutoff_ms != 0 || planner.release != NO_LOSS) && i < topic->queue_count &&
+    for (uint32_t i = 0; (cutoff_ms != 0 || planner.releases) && i < topic->queue_count &&
                          plan->items.size < PLAN_SIZE_MAX;
          i++) {
         plan_queue(&planner, &topic->queues[i]);

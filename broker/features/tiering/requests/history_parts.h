@@ -74,7 +74,6 @@ struct pack_janitor {
 
 struct history_service {
     struct history_demand demand;
-    uint64_t spare_copy_max;
     uint64_t unpacked;
     struct pack_order order;
     struct pack_job *job; /* The pack that is being written, or NULL. */
@@ -129,9 +128,6 @@ uint64_t pack_class_ms(const struct broker *broker, uint64_t class_ms);
  * position, or UINT64_MAX. The caller sees a failed read in machine_index_status(). */
 uint64_t spare_first_unpacked(const struct broker *broker, const struct queue *queue,
                               int64_t *offset);
-
-/* Whether the disk has room to copy the topic's spared messages below `until`. Reads as above. */
-bool spare_copy_fits(const struct broker *broker, const struct topic *topic, uint64_t until);
 
 struct expiry_plan {
     enum operation_type type; /* DISCARD or EVICT. */

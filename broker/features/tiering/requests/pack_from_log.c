@@ -118,11 +118,7 @@ static enum status plan_queue(struct pack_job *job, const struct queue *queue)
     uint64_t position = 0;
     if (job->order.class_ms == PACK_CLASS_SPARED && job->offset == 0) {
         int64_t first;
-        if (queue->id == 0) {
-            job->topic_fits = spare_copy_fits(job->broker, queue->topic, job->order.until);
-        }
-        if (!job->topic_fits ||
-            spare_first_unpacked(job->broker, queue, &first) >= job->order.until ||
+        if (spare_first_unpacked(job->broker, queue, &first) >= job->order.until ||
             machine_index_status(machine) != STATUS_OK) {
             return machine_index_status(machine);
         }

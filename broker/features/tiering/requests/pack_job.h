@@ -46,7 +46,6 @@ struct pack_job {
     /* The planned messages of the log or, in a rewrite, the runs of the source packs. */
     struct buf items;
     size_t next; /* The next topic, item, source pack or part to handle, depending on the step. */
-    bool topic_fits; /* spare_copy_fits() for the topic that is being planned. */
     int32_t queue_id;
     int64_t offset;
     uint32_t budget;

@@ -15,19 +15,32 @@ static bool is_older(const struct broker *broker, uint64_t position, uint64_t cu
            segment.last_ms <= cutoff_ms;
 }
 
-uint64_t spare_first_unpacked(const struct broker *broker, const struct queue *queue,
-                              int64_t *offset)
+/* Finds the queue's first owed message that no pack has. Returns its position, or UINT64_MAX. */
+static uint64_t first_owed(const struct broker *broker, const struct queue *queue, int64_t *offset)
 {
     struct index_entry entry;
     *offset = backlogs_next_owed(broker, queue, queue_packed_end(queue));
-    if (*offset >= queue->offset_next ||
-        machine_queue_peek(broker->machine, queue, *offset, &entry) != STATUS_OK) {
-        return UINT64_MAX;
-    }
-    uint64_t cutoff_ms = history_cutoff_ms(broker, topic_retention_ms(broker, queue->topic));
-    bool ordinary = history_keeps(broker, queue->topic, entry.position) &&
-                    !is_older(broker, entry.position, cutoff_ms);
-    return ordinary ? UINT64_MAX : entry.position;
+    return *offset < queue->offset_next &&
+                   machine_queue_peek(broker->machine, queue, *offset, &entry) == STATUS_OK
+               ? entry.position
+               : UINT64_MAX;
+}
+
+/* Whether the topic's message at this position gets a pack even if it is finished. */
+static bool is_kept_anyway(const struct broker *broker, const struct topic *topic,
+                           uint64_t position)
+{
+    return history_keeps(broker, topic, position) &&
+           !is_older(broker, position,
+                     history_cutoff_ms(broker, topic_retention_ms(broker, topic)));
+}
+
+uint64_t spare_first_unpacked(const struct broker *broker, const struct queue *queue,
+                              int64_t *offset)
+{
+    uint64_t position = first_owed(broker, queue, offset);
+    return position == UINT64_MAX || is_kept_anyway(broker, queue->topic, position) ? UINT64_MAX
+                                                                                    : position;
 }
 
 /* Estimates from the first ones the bytes of the queue's messages that a pack up to `until` takes.
@@ -54,14 +67,27 @@ static uint64_t copy_size(const struct broker *broker, const struct queue *queue
     return status != STATUS_OK || count == 0 ? 0 : size / count * (uint64_t)(end - first);
 }
 
-bool spare_copy_fits(const struct broker *broker, const struct topic *topic, uint64_t until)
+/* Whether to copy the spared messages of the segment that ends at `until`. If they are most of it,
+ * that pays only for the sake of later segments, so their whole backlogs must be within the limit.
+ */
+static bool copy_pays(const struct broker *broker, struct copy_limits limits, uint64_t until)
 {
-    uint64_t max = broker->history->spare_copy_max;
-    uint64_t size = 0;
-    for (uint32_t i = 0; max != UINT64_MAX && i < topic->queue_count; i++) {
-        size += copy_size(broker, &topic->queues[i], until);
+    uint64_t segment = 0;
+    uint64_t backlogs = 0;
+    MAP_FOREACH(node, machine_topics(broker->machine))
+    {
+        const struct topic *topic = CONTAINER_OF(node, struct topic, node);
+        uint64_t size = 0;
+        for (uint32_t i = 0; backlogs_spare_topic(broker, topic) && i < topic->queue_count; i++) {
+            size += copy_size(broker, &topic->queues[i], until);
+        }
+        segment += size;
+        backlogs += size == 0 ? 0 : u64_max(size, backlogs_log_size(broker, topic));
+        if (segment > limits.segment && backlogs > limits.backlog) {
+            return false;
+        }
     }
-    return size <= max;
+    return true;
 }
 
 struct spare_limit history_survey_spared(struct broker *broker, const struct spare_demand *demand)
@@ -71,9 +97,8 @@ struct spare_limit history_survey_spared(struct broker *broker, const struct spa
     uint64_t safe = UINT64_MAX;
     uint64_t from = UINT64_MAX;
     uint64_t skipped = UINT64_MAX;
-    service->spare_copy_max = demand->copy_max;
     if (due <= machine_cut_done(broker->machine).position) {
-        return (struct spare_limit){due, false};
+        return (struct spare_limit){.position = due};
     }
     MAP_FOREACH(node, machine_topics(broker->machine))
     {
@@ -83,7 +108,7 @@ struct spare_limit history_survey_spared(struct broker *broker, const struct spa
             continue;
         }
         for (uint32_t i = 0; i < topic->queue_count; i++) {
-            first = u64_min(first, spare_first_unpacked(broker, &topic->queues[i], &(int64_t){0}));
+            first = u64_min(first, first_owed(broker, &topic->queues[i], &(int64_t){0}));
         }
         // The trim may take the segments whose time for sparing is over.
         uint64_t cutoff_ms = history_cutoff_ms(broker, backlogs_spare_ms(broker, topic));
@@ -91,28 +116,26 @@ struct spare_limit history_survey_spared(struct broker *broker, const struct spa
         while (kept < due && is_older(broker, kept, cutoff_ms)) {
             kept += SEGMENT_SIZE;
         }
-        if (kept == first && first < due) {
-            uint64_t until = (first / SEGMENT_SIZE + 1) * SEGMENT_SIZE;
-            bool fits = spare_copy_fits(broker, topic, until);
-            from = fits ? u64_min(from, first) : from;
-            kept = !fits && demand->drops ? until : first;
+        if (kept == first && first < due && !is_kept_anyway(broker, topic, first)) {
+            from = u64_min(from, first);
         }
         safe = u64_min(safe, kept);
         skipped = kept > first ? u64_min(skipped, kept) : skipped;
     }
-    if (machine_index_status(broker->machine) != STATUS_OK) {
-        return (struct spare_limit){0, false};
-    }
     // SPARE deletes what precedes its runs, so earlier segments must be dealt with first.
     uint64_t segment = from / SEGMENT_SIZE;
-    if (from < due && service->order.until == 0 &&
-        segment <= u64_min(safe, service->unpacked) / SEGMENT_SIZE) {
-        service->order = (struct pack_order){.class_ms = PACK_CLASS_SPARED,
-                                             .rule = demand->rule,
-                                             .from = from,
-                                             .until = (segment + 1) * SEGMENT_SIZE};
+    uint64_t until = (segment + 1) * SEGMENT_SIZE;
+    bool next = from < due && service->order.until == 0 &&
+                segment <= u64_min(safe, service->unpacked) / SEGMENT_SIZE;
+    bool stays = next && !history_archives(broker) && !copy_pays(broker, demand->copies, until);
+    if (machine_index_status(broker->machine) != STATUS_OK) {
+        return (struct spare_limit){};
     }
-    return (struct spare_limit){u64_min(safe, due), skipped < due && skipped == safe};
+    if (next && !stays) {
+        service->order = (struct pack_order){
+            .class_ms = PACK_CLASS_SPARED, .rule = demand->rule, .from = from, .until = until};
+    }
+    return (struct spare_limit){u64_min(safe, due), skipped < due && skipped == safe, stays};
 }
 
 uint64_t history_spared_log_size(const struct broker *broker)

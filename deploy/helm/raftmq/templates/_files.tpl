@@ -34,7 +34,6 @@ nodes={{ range $n := until (include "raftmq.founders" . | int) }}{{ if $n }};{{ 
 groups={{ join ";" .Values.brokerGroups }}
 namesrvAddr={{ include "raftmq.nameservers" . }}
 storePathRootDir=/var/lib/raftmq/broker
-initialUnfinishedReservedTimeMs=30d
 grpcServerPort=8081
 httpPort=10915
 {{ include "raftmq.serverSecurity" . }}

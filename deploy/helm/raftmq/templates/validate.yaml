@@ -22,7 +22,7 @@
   {{- fail "brokerGroups: the lock file of each node has the name lock" }}
 {{- end }}
 
-{{- $owned := "^(nodeId|nodes|groups|rack|portStep|metadataPortOffset|.*[lL]isten(Address|Port)|bindAddress|(external|stable)Address|namesrvAddr|storePathRootDir|initialUnfinishedReservedTimeMs|kvConfigPath|grpcServerPort|http(Port|Tls.*)|broker(ClusterName|Name|IP1|Id|Role)|dLeger.*|enableDLegerCommitLog|clusterKeyPath|adminCredentialsPath|auth(entic|oriz)ationEnabled|tls\\..*|archive(Url|KeyFile|S3(Endpoint|Region|CredentialsFile|TrustFile)))$" }}
+{{- $owned := "^(nodeId|nodes|groups|rack|portStep|metadataPortOffset|.*[lL]isten(Address|Port)|bindAddress|(external|stable)Address|namesrvAddr|storePathRootDir|kvConfigPath|grpcServerPort|http(Port|Tls.*)|broker(ClusterName|Name|IP1|Id|Role)|dLeger.*|enableDLegerCommitLog|clusterKeyPath|adminCredentialsPath|auth(entic|oriz)ationEnabled|tls\\..*|archive(Url|KeyFile|S3(Endpoint|Region|CredentialsFile|TrustFile)))$" }}
 {{- range concat (keys $v.settings) (keys $v.nameserver.settings) }}
   {{- if regexMatch $owned . }}
     {{- fail (printf "settings: the chart decides %s; see values.yaml for the value that changes it" .) }}

@@ -149,7 +149,7 @@ static void values_come_with_their_meaning(void **state)
     }
     harness_advance(harness, 2000);
     char due[64];
-    snprintf(due, sizeof due, "longer\",\"dueBytes\":%llu}", 3ULL * SEGMENT_SIZE);
+    snprintf(due, sizeof due, "is spared\",\"dueBytes\":%llu}", 3ULL * SEGMENT_SIZE);
     struct slice body = update("cluster", "fileReservedTimeMs=1s", 0).body;
     assert_true(slice_contains(body, "messages older than 1 second are deleted"));
     assert_true(slice_contains(body, due));

@@ -5,6 +5,7 @@
 #include "broker/machine/consumers/losses.h"
 #include "broker/machine/consumers/queue_work.h"
 #include "broker/machine/consumers/subscriptions.h"
+#include "common/base/cluster/feature_level.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 #include "tests/support/history_scene.h"
@@ -19,13 +20,6 @@
 enum { PAUSE_MS = 6000, NOT_FOUND = 22 };
 
 static struct harness_pipe *consumer;
-
-static int open_sparing(void **state)
-{
-    scene_open(state);
-    scene.leader->settings.spare_ms = 30 * DAY_MS;
-    return 0;
-}
 
 static void leave(void)
 {
@@ -253,6 +247,7 @@ TEST(a_member_with_another_topic_silences_nothing)
 
 TEST(a_group_that_was_overtaken_before_the_upgrade_raises_no_alarm)
 {
+    scene.leader->settings.spare_ms = 0;
     scene_topic("T", "");
     commit("Forgotten", "T", "0");
     scene_send("T", "", "one");
@@ -269,6 +264,7 @@ TEST(a_group_that_was_overtaken_before_the_upgrade_raises_no_alarm)
 TEST(an_overtaken_group_that_still_works_stays_owed_at_the_upgrade)
 {
     harness_raise_level_to(scene.harness, 7);
+    scene.leader->settings.spare_ms = 0;
     scene_topic("T", "");
     commit("G", "T", "0");
     scene_send("T", "", "dropped by its filter");
@@ -280,6 +276,49 @@ TEST(an_overtaken_group_that_still_works_stays_owed_at_the_upgrade)
     scene_send("T", "", "two");
     scene_grow(3);
     assert_string_equal(scene_read_all(), "one two");
+}
+
+/* G loses a message with the rule off, and an operator dismisses that. Then the rule is on. */
+static void dismiss_a_loss_at(uint32_t level)
+{
+    harness_raise_level_to(scene.harness, level);
+    scene.leader->settings.spare_ms = 0;
+    scene_topic("T", "");
+    commit("G", "T", "0");
+    scene_send("T", "", "lost");
+    scene_grow(3);
+    dismiss();
+    if (level < FEATURE_LEVEL_SUPPORTED) {
+        harness_raise_level(scene.harness);
+    }
+    scene.leader->settings.spare_ms = 30 * DAY_MS;
+}
+
+/* Whether a new message outlasts a trim on a disk that is so full. A pull would serve G. */
+static bool is_spared_at(uint64_t percent)
+{
+    uint64_t before = packs_written();
+    scene.leader->storage.disk_total = UINT64_C(100) << 30;
+    scene.leader->storage.disk_available = (100 - percent) << 30;
+    scene_send("T", "", "body");
+    scene_grow(3);
+    return packs_written() > before;
+}
+
+TEST(a_group_that_was_abandoned_before_the_upgrade_fills_no_disk)
+{
+    dismiss_a_loss_at(8);
+    assert_true(is_spared_at(40));
+    assert_false(is_spared_at(60));
+    assert_string_equal(scene_read_all(), "body");
+    assert_int_equal(lost("G"), 1);
+    assert_true(is_spared_at(60));
+}
+
+TEST(a_later_dismissal_gives_up_no_message)
+{
+    dismiss_a_loss_at(9);
+    assert_true(is_spared_at(60));
 }
 
 TEST(dismissing_an_earlier_loss_silences_no_later_absence)
@@ -476,19 +515,18 @@ TEST(a_handler_resolves_no_letter_from_before_its_start)
 
 int main(void)
 {
-#define CASE(name) cmocka_unit_test_setup_teardown(name, open_sparing, close_all)
+#define CASE(name) cmocka_unit_test_setup_teardown(name, scene_open, close_all)
+#define UNRAISED(name) cmocka_unit_test_setup_teardown(name, scene_open_unraised, close_all)
     const struct CMUnitTest tests[] = {
         CASE(an_owed_message_gets_its_full_time_and_a_later_one_is_not_copied),
         CASE(a_consumer_that_only_waits_stays_owed),
         CASE(an_idle_consumer_is_logged_once_an_hour),
         CASE(a_dismissal_lasts_until_the_group_returns),
         CASE(a_member_with_another_topic_silences_nothing),
-        cmocka_unit_test_setup_teardown(
-            a_group_that_was_overtaken_before_the_upgrade_raises_no_alarm, scene_open_unraised,
-            close_all),
-        cmocka_unit_test_setup_teardown(
-            an_overtaken_group_that_still_works_stays_owed_at_the_upgrade, scene_open_unraised,
-            close_all),
+        UNRAISED(a_group_that_was_overtaken_before_the_upgrade_raises_no_alarm),
+        UNRAISED(an_overtaken_group_that_still_works_stays_owed_at_the_upgrade),
+        UNRAISED(a_group_that_was_abandoned_before_the_upgrade_fills_no_disk),
+        UNRAISED(a_later_dismissal_gives_up_no_message),
         CASE(dismissing_an_earlier_loss_silences_no_later_absence),
         CASE(copies_do_not_shorten_a_neighbours_retention),
         CASE(a_queue_without_an_offset_begins_at_the_first_owed_message),

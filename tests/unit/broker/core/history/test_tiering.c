@@ -238,6 +238,7 @@ static void without_an_archive_only_a_real_shortage_ends_the_wait_for_packs(void
 {
     (void)state;
     struct broker *leader = &scene.leader->broker;
+    scene.leader->settings.spare_ms = 0; // Otherwise the trim also waits for the blocked reads.
     scene_topic("T", "+reserve.time=unlimited");
     grow_without_packs();
     fill_disks(true);
@@ -257,6 +258,7 @@ static void without_an_archive_only_a_real_shortage_ends_the_wait_for_packs(void
 static void full_disks_leave_a_counted_gap_and_keep_older_history(void **state)
 {
     (void)state;
+    scene.leader->settings.spare_ms = 0; // Otherwise the popped messages stay.
     scene_send("T", "", "one");
     scene_grow(2);
     scene.down = true;

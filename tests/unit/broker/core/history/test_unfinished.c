@@ -13,10 +13,10 @@
 #define GIB (UINT64_C(1) << 30)
 #define TO_LMQ "INNER_MULTI_DISPATCH\001%LMQ%a\002"
 
-static int open_sparing(void **state)
+static int open_unsparing(void **state)
 {
     scene_open(state);
-    scene.leader->settings.spare_ms = 30 * DAY_MS;
+    scene.leader->settings.spare_ms = 0;
     return 0;
 }
 
@@ -38,21 +38,6 @@ static void send_three(void)
     scene_send("T", "", "one");
     scene_send("T", "", "two");
     scene_send("T", "", "three");
-}
-
-static void send_kilobytes(const char *topic, unsigned count)
-{
-    char body[900] = {0};
-    memset(body, 'x', sizeof body - 1);
-    for (unsigned i = 0; i < count; i++) {
-        scene_send(topic, "", body);
-    }
-}
-
-static void set_budget(uint64_t size)
-{
-    scene.leader->storage.disk_total = scene.leader->storage.disk_available = 10 * GIB;
-    scene.leader->broker.hosted_count = (uint32_t)(GIB / size);
 }
 
 static uint64_t lost(enum work_kind kind, const char *group, const char *topic, enum loss_rule rule)
@@ -326,164 +311,6 @@ static void an_expired_transaction_does_not_wait_for_ever(void **state)
                      1);
 }
 
-/* --- Who pays ----------------------------------------------------------------------------- */
-
-static void a_backlog_that_does_not_fit_is_not_copied(void **state)
-{
-    (void)state;
-    set_budget(10000);
-    commit("Forgotten", "T", "0");
-    send_kilobytes("T", 2); // Only these are due at first.
-    scene_grow(1);
-    send_kilobytes("T", 20);
-    scene_grow(3);
-    assert_int_equal(packs_written(), 0);
-    assert_int_equal(lost(WORK_MESSAGES, "Forgotten", "T", LOSS_BY_SIZE), 22);
-}
-
-static void a_small_backlog_survives_beside_a_large_one(void **state)
-{
-    (void)state;
-    set_budget(10000);
-    send_kilobytes("T", 50);
-    send_three();
-    commit("Forgotten", "T", "0");
-    commit("G", "T", "51");
-    scene_grow(4);
-    assert_string_equal(scene_read_all(), "two three");
-    assert_int_equal(lost(WORK_MESSAGES, "Forgotten", "T", LOSS_BY_SIZE), 51);
-    assert_int_equal(loss_records(), 1);
-}
-
-static void groups_share_the_space_of_one_topic(void **state)
-{
-    (void)state;
-    set_budget(10000);
-    send_kilobytes("T", 7);
-    commit("A", "T", "0");
-    commit("B", "T", "1");
-    scene_grow(4);
-    assert_int_equal(scene_queue("T")->offset_first, 0);
-}
-
-static void the_largest_is_warned_and_gives_way_once(void **state)
-{
-    (void)state;
-    set_budget(10000);
-    scene_topic("Big", "");
-    commit("Forgotten", "Big", "0");
-    commit("G", "T", "0");
-    send_three();
-    send_kilobytes("Big", 7);
-    scene_grow(3);
-    age(HOUR_MS);
-    assert_true(slice_equals_text(at_risk()->owner.group, "Forgotten"));
-    assert_int_equal(at_risk()->life.rule, LOSS_BY_SPARE_SPACE);
-    send_kilobytes("Big", 5);
-    scene_grow(3);
-    assert_int_equal(lost(WORK_MESSAGES, "Forgotten", "Big", LOSS_BY_SPARE_SPACE), 7);
-    assert_int_equal(lost(WORK_MESSAGES, "Forgotten", "Big", LOSS_BY_SIZE), 5);
-    send_kilobytes("Big", 1);
-    scene_grow(3);
-    assert_false(topic_has_history(scene_queue("Big")->topic));
-    assert_string_equal(scene_read_all(), "one two three");
-}
-
-static void a_new_burst_displaces_nothing(void **state)
-{
-    (void)state;
-    set_budget(10000);
-    commit("G", "T", "0");
-    send_kilobytes("T", 7);
-    scene_grow(3);
-    scene_topic("Burst", "");
-    commit("Busy", "Burst", "0");
-    send_kilobytes("Burst", 5);
-    scene_advance(5000);
-    assert_int_equal(loss_records(), 0);
-}
-
-static void purged_bytes_do_not_enlarge_a_backlog(void **state)
-{
-    (void)state;
-    set_budget(10000);
-    commit("G", "T", "0");
-    send_kilobytes("T", 50);
-    scene_purge("T", 0, false, 0);
-    send_three();
-    scene_grow(4);
-    assert_string_equal(scene_read_all(), "one two three");
-    scene_purge("T", 0, false, 0);
-    assert_string_equal(scene_read_all(), "");
-    assert_int_equal(loss_records(), 0);
-}
-
-static void send_megabytes(const char *topic, unsigned count)
-{
-    static const char body[1000000];
-    for (unsigned i = 0; i < count; i++) {
-        send_message(scene.client, 1, topic, "", slice_of(body, sizeof body));
-        scene_response(0);
-    }
-}
-
-static void fill_the_disk(void)
-{
-    scene.leader->storage.disk_total = 10 * GIB;
-    scene.leader->storage.disk_available = GIB / 5;
-    scene.leader->broker.disk_full = true;
-}
-
-static void the_reserve_takes_only_small_copies(void **state)
-{
-    (void)state;
-    scene.leader->settings.log_size_max = 0;
-    scene_topic("Big", "");
-    commit("Away", "Big", "0");
-    commit("G", "T", "0");
-    send_megabytes("Big", 5);
-    send_three();
-    scene_grow(3);
-    fill_the_disk();
-    scene.leader->storage.others_have_space = true; // So nothing is deleted early.
-    age(73 * HOUR_MS);
-    assert_int_equal(lost(WORK_MESSAGES, "Away", "Big", LOSS_BY_AGE), 5);
-    assert_string_equal(scene_read_all(), "one two three");
-}
-
-static void a_full_disk_takes_spared_messages_last(void **state)
-{
-    (void)state;
-    commit("G", "T", "0");
-    send_megabytes("T", 10);
-    scene_grow(3);
-    scene.leader->settings.log_size_max = 0;
-    scene_grow(6);
-    fill_the_disk();
-    for (int i = 0; i < 3; i++) {
-        scene.leader->storage.log_first = machine_cut_done(scene.leader->machine).log_first;
-        scene_advance(30000);
-    }
-    assert_int_equal(loss_records(), 0); // Their deletion would not let sends resume.
-    scene.leader->storage.disk_available = scene.leader->settings.disk_reserve_size - 1;
-    scene_advance(5000);
-    assert_int_equal(lost(WORK_MESSAGES, "G", "T", LOSS_BY_SPARE_SPACE), 10);
-}
-
-static void large_finished_messages_do_not_enlarge_a_backlog(void **state)
-{
-    (void)state;
-    set_budget(10000);
-    scene.leader->settings.log_size_max = 0;
-    send_megabytes("T", 1);
-    commit("G", "T", "1");
-    scene_grow(1);
-    send_three();
-    scene_grow(3);
-    age(73 * HOUR_MS);
-    assert_string_equal(scene_read_all(), "one two three");
-}
-
 static void a_topics_own_retention_stands(void **state)
 {
     (void)state;
@@ -577,8 +404,8 @@ static void the_record_is_bounded_and_equal_on_all_replicas(void **state)
 
 int main(void)
 {
-#define ON(name) cmocka_unit_test_setup_teardown(name, open_sparing, scene_close)
-#define OFF(name) cmocka_unit_test_setup_teardown(name, scene_open, scene_close)
+#define ON(name) cmocka_unit_test_setup_teardown(name, scene_open, scene_close)
+#define OFF(name) cmocka_unit_test_setup_teardown(name, open_unsparing, scene_close)
     const struct CMUnitTest tests[] = {
         ON(unread_messages_stay_until_they_are_consumed),
         ON(nothing_is_written_for_finished_or_unwanted_messages),
@@ -596,15 +423,6 @@ int main(void)
         ON(the_offset_in_an_lmq_counts),
         ON(an_expired_transaction_can_still_be_committed),
         ON(an_expired_transaction_does_not_wait_for_ever),
-        ON(a_backlog_that_does_not_fit_is_not_copied),
-        ON(a_small_backlog_survives_beside_a_large_one),
-        ON(groups_share_the_space_of_one_topic),
-        ON(the_largest_is_warned_and_gives_way_once),
-        ON(a_new_burst_displaces_nothing),
-        ON(purged_bytes_do_not_enlarge_a_backlog),
-        ON(the_reserve_takes_only_small_copies),
-        ON(a_full_disk_takes_spared_messages_last),
-        ON(large_finished_messages_do_not_enlarge_a_backlog),
         ON(a_topics_own_retention_stands),
         OFF(a_loss_is_announced_and_stays_until_it_is_dismissed),
         OFF(a_hung_pull_consumer_is_warned_and_its_loss_stays),
