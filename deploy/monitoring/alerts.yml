@@ -207,6 +207,26 @@ groups:
         annotations:
           summary: "{{ $labels.consumer_group }} is more than 100,000 messages behind."
 
+      - alert: RaftmqConsumerStalled
+        expr: max by (cluster, consumer_group, topic) (raftmq_oldest_owed_age_seconds) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A message in {{ $labels.topic }} has waited {{ $value | humanizeDuration }} for {{ $labels.consumer_group }}. Run raftmq doctor."
+
+      - alert: RaftmqBacklogFillsDisk
+        expr: min by (cluster, consumer_group, topic) (raftmq_backlog_disk_full_timestamp_seconds > 0)
+        for: 1m
+        labels: {severity: warning, finding: backlog-fills-disk}
+        annotations:
+          summary: "The backlog of {{ $labels.consumer_group }} in {{ $labels.topic }} fills the disks by about {{ $value | humanizeTimestamp }}, and sends are then rejected. Run raftmq doctor."
+
+      - alert: RaftmqTopicStopped
+        expr: max by (cluster, consumer_group, topic) (raftmq_backlog_stops_topic) == 1
+        labels: {severity: critical, finding: topic-stopped}
+        annotations:
+          summary: "Sends to {{ $labels.topic }} are rejected, because the backlog of {{ $labels.consumer_group }} fills the disks. Add space, let it catch up, or give it up with raftmq group unsubscribe {{ $labels.consumer_group }} {{ $labels.topic }}."
+
       - alert: RaftmqDeadLetters
         expr: sum by (cluster, consumer_group) (raftmq_dead_letter_messages) > 0
         for: 5m

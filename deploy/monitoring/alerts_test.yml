@@ -558,3 +558,42 @@ tests:
     alert_rule_test:
       - {alertname: RaftmqTransactionsExpired, eval_time: 15m, exp_alerts: []}
       - {alertname: RaftmqTransactionStuck, eval_time: 15m, exp_alerts: []}
+
+  # A few payments that nobody consumes are enough, and a group that keeps up raises nothing.
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_oldest_owed_age_seconds{cluster="c",node_id="broker-a",member="1",topic="Pay",consumer_group="billing"}'
+        values: 0+60x31 0x5
+      - series: 'raftmq_oldest_owed_age_seconds{cluster="c",node_id="broker-a",member="1",topic="Pay",consumer_group="audit"}'
+        values: 5x36
+    alert_rule_test:
+      - {alertname: RaftmqConsumerStalled, eval_time: 15m, exp_alerts: []}
+      - alertname: RaftmqConsumerStalled
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: "c", topic: "Pay", consumer_group: "billing"}
+            exp_annotations:
+              summary: "A message in Pay has waited 16m 0s for billing. Run raftmq doctor."
+      - {alertname: RaftmqConsumerStalled, eval_time: 33m, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_backlog_disk_full_timestamp_seconds{cluster="c",node_id="broker-a",member="1",topic="Pay",consumer_group="billing"}'
+        values: 0x4 86400x15
+      - series: 'raftmq_backlog_stops_topic{cluster="c",node_id="broker-a",member="1",topic="Pay",consumer_group="billing"}'
+        values: 0x9 1x10
+    alert_rule_test:
+      - {alertname: RaftmqBacklogFillsDisk, eval_time: 5m, exp_alerts: []}
+      - alertname: RaftmqBacklogFillsDisk
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, finding: backlog-fills-disk, cluster: "c", topic: "Pay", consumer_group: "billing"}
+            exp_annotations:
+              summary: "The backlog of billing in Pay fills the disks by about 1970-01-02 00:00:00 +0000 UTC, and sends are then rejected. Run raftmq doctor."
+      - {alertname: RaftmqTopicStopped, eval_time: 9m, exp_alerts: []}
+      - alertname: RaftmqTopicStopped
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, finding: topic-stopped, cluster: "c", topic: "Pay", consumer_group: "billing"}
+            exp_annotations:
+              summary: "Sends to Pay are rejected, because the backlog of billing fills the disks. Add space, let it catch up, or give it up with raftmq group unsubscribe billing Pay."

@@ -1,7 +1,9 @@
 """Fills broker-a's log, and sees how much of it retention has deleted."""
 
+from pathlib import Path
+
 from tests.integration.remoting import pull, send_fields
-from tests.testkit.sizes import MIB
+from tests.testkit.sizes import MIB, total_size
 
 GROUP = "broker-a"
 # Large messages on a busy machine must not cause elections.
@@ -19,3 +21,10 @@ def fill(cluster, count):
 def deleted(cluster):
     with cluster.connect(GROUP) as connection:
         return int(pull(connection, "T", 0, 0, count=1).fields["minOffset"])
+
+
+def fill_the_disks(cluster, percent):
+    """With another program's file, on each disk of a cluster with `disk_faults`."""
+    for node, disk in cluster.disks.items():
+        own = total_size(Path(cluster.data(node)).rglob("*"))
+        disk.foreign = max(0, disk.capacity * percent // 100 - own)
