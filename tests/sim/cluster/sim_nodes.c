@@ -128,8 +128,8 @@ static void draw_disk(struct sim_disk_faults *disk, const struct sim_plan *plan)
     disk->store_read_us = sim_one_in(SIM_DISK, 3) ? 20 * SIM_MS : 0;
     disk->size = plan->disk_size != 0 ? plan->disk_size : sim_between(SIM_DISK, 1, 8) << 30;
     if (plan->crowded || (plan->body_max > MESSAGE_BODY_MAX / 4 && sim_one_in(SIM_DISK, 2))) {
-        disk->foreign =
-            disk->size / 100 * 85 - sim_between(SIM_DISK, 2, 6) * plan->groups * SEGMENT_SIZE;
+        uint64_t segments = sim_between(SIM_DISK, 2, plan->disk_size != 0 ? 3 : 6);
+        disk->foreign = disk->size / 100 * 85 - segments * plan->groups * SEGMENT_SIZE;
     }
 }
 

@@ -8,7 +8,7 @@
 
 #define PROMISE "unfinished work is spared"
 
-enum { TOPICS_KNOWN_MAX = 32, SMALL_DISK_SEGMENTS = 128 };
+enum { TOPICS_KNOWN_MAX = 32, SMALL_DISK_SEGMENTS = 64 };
 
 struct known_topic {
     struct name name;
@@ -25,9 +25,11 @@ void sim_sparing_draw(struct sim_plan *plan)
 {
     plan->spare_ms =
         plan->scale * (sim_one_in(SIM_FAULT, 3) ? sim_between(SIM_FAULT, 4000, 12000) : 3600000);
-    if (plan->unfinished && sim_one_in(SIM_FAULT, 2)) { // Then a backlog can stop its topic.
+    if (plan->unfinished && plan->spare_ms > 12000 &&
+        sim_one_in(SIM_FAULT, 2)) { // Then a backlog can stop its topic.
         plan->disk_size = (uint64_t)plan->groups * SMALL_DISK_SEGMENTS * SEGMENT_SIZE;
-        plan->crowded = true;
+        plan->crowded = plan->forgets = true;
+        plan->retention_ms = sim_between(SIM_FAULT, 500, 3000);
     }
 }
 
