@@ -23,7 +23,7 @@ TESTS = ("machine_*", "core_txn_*", "core_history_*", "core_metadata_*", "core_q
          "core_replication_repeats", "core_access_user_merge", "grpc_send",
          "core_consume_progress", "core_consume_lock_leases", "core_consume_own_positions",
          "core_produce_recall_copies", "core_consume_commit_stories", "core_consume_reset_offset",
-         "core_consume_lower_commit")
+         "core_consume_lower_commit", "core_consume_queue_start", "core_replication_late_requests")
 LEFT_OUT = ("_model", "_replay", "_released_logs", "_invariants", "_load_errors")
 SMALL = 40_000  # Bytes of a transcript that is kept even if it shows no new kind of record.
 # By key family: how many bytes of a key, if more than one, tell the kind of its row.

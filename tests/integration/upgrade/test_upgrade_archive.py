@@ -75,9 +75,15 @@ class ReleasedArchive(unittest.TestCase):
     def test_every_kind_of_object_of_release_0_6(self):
         self.restore_with_statement(6)
 
-    def test_every_kind_of_object_of_release_0_7(self):
-        cluster, expected = self.restore_with_statement(7)
+    def restore_with_unfinished_work(self, level):
+        cluster, expected = self.restore_with_statement(level)
         found, recorded = unfinished(cluster), expected["unfinished"]
         self.assertEqual((found["spared"], found["lag"]), (recorded["spared"], recorded["lag"]))
         for loss, row in zip(found["losses"], recorded["losses"], strict=True):
             self.assertEqual({name: loss[name] for name in row}, row)
+
+    def test_every_kind_of_object_of_release_0_7(self):
+        self.restore_with_unfinished_work(7)
+
+    def test_every_kind_of_object_of_release_0_8(self):
+        self.restore_with_unfinished_work(8)

@@ -1,4 +1,4 @@
-/* Logs of feature levels 1 to 7 mean to this build what they meant to the releases that wrote the
+/* Logs of feature levels 1 to 8 mean to this build what they meant to the releases that wrote the
  * transcripts. A failure here is a broken format: fix the code, never the golden file. */
 #include "broker/machine/operation.h"
 #include "tests/formats/transcript.h"
@@ -64,6 +64,12 @@ static struct release seventh = {
     .file = RAFTMQ_SOURCE_DIR "/tests/golden/released/logs-7.zst",
     .operations = OPERATIONS_THROUGH(OPERATION_LOSS_DISMISS),
     .families = FAMILIES_OF_LEVEL_4 "^",
+};
+
+static struct release eighth = {
+    .file = RAFTMQ_SOURCE_DIR "/tests/golden/released/logs-8.zst",
+    .operations = OPERATIONS_THROUGH(OPERATION_END_FILTERS),
+    .families = FAMILIES_OF_LEVEL_4 "^`",
 };
 
 static int read_golden(void **state)
@@ -176,6 +182,8 @@ int main(void)
         TEST(sixth, each_operation_and_key_family_has_a_sample),
         TEST(seventh, each_log_gives_the_same_results_hashes_and_rows),
         TEST(seventh, each_operation_and_key_family_has_a_sample),
+        TEST(eighth, each_log_gives_the_same_results_hashes_and_rows),
+        TEST(eighth, each_operation_and_key_family_has_a_sample),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
