@@ -236,6 +236,10 @@ class FromLastRelease(unittest.TestCase):
         backups.tool(cluster, "backup", "verify", "-c", backups.config(cluster))
 
 
+class FromSeventhRelease(FromLastRelease):
+    level = 7
+
+
 class FromSixthRelease(FromLastRelease):
     level = 6
 
