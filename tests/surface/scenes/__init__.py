@@ -13,6 +13,7 @@ SCENES: dict[str, Callable[[Tour], None]] = {
     "states": consumers.states,
     "skips": consumers.skips,
     "losses": consumers.losses,
+    "fates": consumers.fates,
     "unreachable": nodes.unreachable,
     "partial": nodes.partial,
     "shrink": nodes.shrink,

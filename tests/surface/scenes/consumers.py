@@ -1,5 +1,6 @@
 """Consumer groups and their unfinished work, as releases from 0.7 on show them."""
 
+from tests.integration.remoting import pull, send_fields
 from tests.surface.scenes.everyday import HOUR_MS, wait_healthy
 from tests.surface.tour import FORMS, WAIT_SECONDS, Tour
 from tests.testkit.clients.applications import BROADCASTING, Application, Consumer, Stage
@@ -7,6 +8,7 @@ from tests.testkit.clients.operations import pop, send_half
 from tests.testkit.cluster import Cluster, wait_for
 from tests.testkit.clusters.trimming import outlast_retention
 from tests.testkit.clusters.web import commit_offset, dead_letter, send
+from tests.testkit.codes import Request
 
 A = "broker-a"
 # Each has a consumer group of its name. The scene `applications` has the states of other mistakes.
@@ -76,7 +78,8 @@ def losses(tour: Tour) -> None:
     if tour.level < 7:
         return
     with tour.cluster(findingDelayMs=HOUR_MS, checkpointIntervalMs=200, fileReservedTimeMs="2s",
-                      transactionTimeOut=100, transactionAgeMax=1000) as cluster:
+                      unfinishedReservedTimeMs=0, transactionTimeOut=100,
+                      transactionAgeMax=1000) as cluster:
         wait_healthy(tour, cluster)
         for topic in "orders", "Chatty":
             cluster.create_topic(topic, 1)
@@ -100,3 +103,30 @@ def losses(tour: Tour) -> None:
                   "loss dismiss --all --dry-run", "loss dismiss --group absent")
         for form, group in zip(FORMS, ("billing", "shipping"), strict=True):
             tour.change(form, f"loss dismiss --group {group}")
+
+
+def fates(tour: Tour) -> None:
+    """A payment is finished, two are dead letters, and one waits."""
+    if tour.level < 8:
+        return
+    with tour.cluster(findingDelayMs=HOUR_MS) as cluster:
+        wait_healthy(tour, cluster)
+        cluster.create_topic("orders", 1)
+        with cluster.connect(A) as broker:
+            for group in "billing", "idle-0", "idle-1":
+                tour.do(f"group create {group}")
+                commit_offset(broker, group, "orders", 0)
+            positions = [send(broker, "orders", KEYS=f"k{n}", UNIQ_KEY=f"U{n}") for n in range(4)]
+            pull(broker, "orders", 0, 0, group="billing")
+            for position in positions[1:3]:
+                dead_letter(broker, "billing", position)
+            commit_offset(broker, "billing", "orders", 3)
+            broker.invoke(Request.SEND_MESSAGE_V2, send_fields("orders", 9, {}), b"", expect=None)
+        (tour.home / "payments").write_text("k0\nk1\nk3\nabsent\n")
+        tour.until("rejection list", "orders")
+        tour.enter("mixed")
+        tour.read("message reconcile -g billing orders payments", "rejection list",
+                  "group prune --idle 1s --dry-run", "group unsubscribe idle-0 orders --dry-run")
+        for number, form in enumerate(FORMS):
+            tour.change(form, f"dlq discard billing {A}:0:{number}",
+                        f"group unsubscribe idle-{number} orders --yes")
