@@ -21,6 +21,7 @@
 #define SENDER 0
 #define THIRD 2
 #define NOBODY 3
+/* checker_usual_checks(). By default no transaction expires here, but it should be decided. */
 #define CHECK_MAX 15
 #define BIT(p) (1 << (p))
 #define HAS(set, p) (((set) & BIT(p)) != 0)

@@ -94,10 +94,12 @@
         "one more transactionCheckInterval for a sender that is connected and silent.")            \
     LIVE(CHECK_INTERVAL, LIVE_SETTINGS, ONCE, uint64_t, transaction_check_interval_ms,             \
         "transactionCheckInterval", CONFIG_MS, "30000", 100, HOUR_MS,                              \
-        "Interval between checks of one transaction.")                                             \
+        "Interval between checks of one transaction. Unless transactionCheckMax is set, it grows " \
+        "after 16 checks, to at most ten times as long.")                                          \
     LIVE(CHECK_MAX, LIVE_SETTINGS, ONCE, uint32_t, transaction_check_max,                          \
-        "transactionCheckMax", CONFIG_INTEGER, "15", 1, 100000,                                    \
-        "Checks delivered to a producer before a transaction expires.")                            \
+        "transactionCheckMax", CONFIG_INTEGER, "0", 0, 100000,                                     \
+        "Checks delivered to a producer before a transaction expires. 0: checks go on until "      \
+        "transactionAgeMax.")                                                                      \
     LIVE(TRANSACTION_AGE_MAX, LIVE_SETTINGS, ONCE, uint64_t, transaction_age_max_ms,               \
         "transactionAgeMax", CONFIG_KEPT_MS, "259200000", 1000, 365LL * 24 * HOUR_MS,              \
         "Age at which an undecided transaction expires.")                                          \

@@ -92,7 +92,7 @@ static uint32_t take_samples(struct survey *survey, const struct producer_group 
 static bool is_overdue(const struct survey *survey, const struct transaction *half)
 {
     const struct broker *broker = survey->broker;
-    return 2 * (uint64_t)half->attempts > live_transaction_check_max(&broker->live) ||
+    return 2 * (uint64_t)half->attempts > checker_usual_checks(broker) ||
            half->stored_ms + LISTENER_DELAYS * survey->delay_ms <= broker_now_ms(broker);
 }
 

@@ -36,7 +36,7 @@ struct check_candidate {
 
 struct check_choice {
     uint32_t attempts;     /* The checks that the transaction has had. */
-    uint32_t attempts_max; /* The setting transactionCheckMax. */
+    uint32_t attempts_max; /* checker_usual_checks() */
     uint64_t interval_ms;  /* The setting transactionCheckInterval. */
     uint64_t last_client;  /* The client that was asked last; 0 if this leader has asked none. */
     bool unanswered;       /* That client has not responded. */

@@ -7,6 +7,7 @@
 #include "broker/machine/segments/relocation.h"
 #include "broker/machine/state/feature.h"
 #include "broker/machine/transactions/transaction_states.h"
+#include "common/base/min_max.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
@@ -16,8 +17,12 @@
 #include <stdlib.h>
 
 enum {
-    ROUND_MAX = 256,                       /* Checks handed out before the next log entry, */
-    CHECKED_SIZE_MAX = 16 + 9 * ROUND_MAX, /* and what they take there. */
+    APACHE_CHECK_MAX = 15,
+    /* Without a limit, a check waits one interval for each CHECKS_PER_STEP that came before. */
+    CHECKS_PER_STEP = 8,
+    INTERVALS_MAX = 10,
+    ROUND_MAX = 256, /* Checks handed out before the next log entry, */
+    CHECKED_SIZE_MAX = 32 * INTERVALS_MAX + 9 * ROUND_MAX, /* and what they take there. */
 };
 
 static_assert((int)ROUND_MAX <= (int)CHECKED_MAX, "one operation records a whole round");
@@ -26,9 +31,10 @@ static_assert((int)ROUND_MAX <= (int)CHECKED_MAX, "one operation records a whole
 struct check {
     struct check_round *round;
     uint64_t position;
+    uint32_t intervals; /* Until its next check; 0 unless it was handed out. */
 };
 
-/* A round: due halves are read, handed out, and then logged in one operation. */
+/* A round: due halves are read, handed out, and then logged in one entry. */
 struct check_round {
     struct checker *checker;
     bool abandoned; /* The checker was closed meanwhile. */
@@ -36,7 +42,7 @@ struct check_round {
     uint32_t count;
     size_t bytes; /* Of these halves. */
     struct check checks[ROUND_MAX];
-    struct operation_checked handed;
+    uint32_t longest; /* Of their intervals. */
 };
 
 static void gather(struct checker *checker, struct check_round *round);
@@ -78,7 +84,7 @@ void checker_tick(struct checker *checker)
     round->abandoned = false;
     round->count = 0;
     round->bytes = 0;
-    round->handed.count = 0;
+    round->longest = 0;
     gather(checker, round);
     if (round->count == 0) {
         free(round);
@@ -175,10 +181,25 @@ static uint32_t find_due(const struct broker *broker, const struct producer_grou
     return count;
 }
 
+uint32_t checker_usual_checks(const struct broker *broker)
+{
+    uint32_t max = live_transaction_check_max(&broker->live);
+    return max > 0 ? max : APACHE_CHECK_MAX;
+}
+
 static bool is_exhausted(const struct broker *broker, const struct transaction *transaction)
 {
-    return transaction->attempts >= live_transaction_check_max(&broker->live) &&
-           !transaction_awaits_confirmation(transaction);
+    uint32_t max = live_transaction_check_max(&broker->live);
+    return max > 0 && transaction->attempts >= max && !transaction_awaits_confirmation(transaction);
+}
+
+/* It goes by checks and not by age, so that a transaction that was parked for long is asked about
+ * as often as a new one. */
+static uint32_t intervals_after(const struct broker *broker, uint32_t checks)
+{
+    return live_transaction_check_max(&broker->live) > 0
+               ? 1
+               : (uint32_t)u64_min(u64_max(checks / CHECKS_PER_STEP, 1), INTERVALS_MAX);
 }
 
 /* Only groups that have somebody who reads: those that do not would take all places. */
@@ -196,7 +217,7 @@ static void gather_group(struct check_round *round, const struct producer_group 
     uint32_t count = find_due(broker, group, TOPICS_PARKED, ROUND_MAX - round->count, due);
     for (uint32_t i = 0; i < count; i++) {
         if (!is_exhausted(broker, due[i]) && read_has_room(&round->bytes, due[i]->size)) {
-            round->checks[round->count++] = (struct check){round, due[i]->position};
+            round->checks[round->count++] = (struct check){round, due[i]->position, 0};
             checker->last_group_id = group->id;
         }
     }
@@ -347,7 +368,8 @@ static void on_half_read(struct broker *broker, void *context, enum status statu
             : machine_transaction_find(broker->machine, check->position);
     if (status == STATUS_OK && transaction != NULL && transaction->state == TRANSACTION_PENDING &&
         hand_out(round->checker, transaction, data, size)) {
-        round->handed.half_positions[round->handed.count++] = check->position;
+        check->intervals = intervals_after(broker, transaction->attempts + 1);
+        round->longest = (uint32_t)u64_max(round->longest, check->intervals);
         broker->counters.checks_sent++;
     }
     if (--round->reading == 0) {
@@ -376,17 +398,29 @@ static void round_finish(struct check_round *round)
         free(round);
         return;
     }
-    if (round->handed.count == 0 ||
+    if (round->longest == 0 ||
         proposer_begin(&broker->proposer, CHECKED_SIZE_MAX, &entry) != STATUS_OK) {
         round->checker->round = NULL;
         free(round);
         return;
     }
-    // Not as a time of ours: the entry, begun earlier, may have been stamped by another clock.
-    round->handed.next_check_ms = live_transaction_check_interval_ms(&broker->live);
-    entry_put_checked(entry, &round->handed);
-    const struct waiter waiter = {.done = on_round_logged, .context = round};
-    proposer_add(&broker->proposer, &waiter);
+    struct operation_checked handed;
+    for (uint32_t intervals = 1, longest = round->longest; intervals <= longest; intervals++) {
+        // Not as a time of ours: the entry, begun earlier, may have been stamped by another clock.
+        handed.next_check_ms = intervals * live_transaction_check_interval_ms(&broker->live);
+        handed.count = 0;
+        for (uint32_t i = 0; i < round->count; i++) {
+            if (round->checks[i].intervals == intervals) {
+                handed.half_positions[handed.count++] = round->checks[i].position;
+            }
+        }
+        if (handed.count > 0) {
+            entry_put_checked(entry, &handed);
+            proposer_add(&broker->proposer,
+                         &(struct waiter){.done = intervals == longest ? on_round_logged : NULL,
+                                          .context = round});
+        }
+    }
 }
 
 static const char *expiry_reason(const struct broker *broker, const struct transaction *transaction)
@@ -395,8 +429,7 @@ static const char *expiry_reason(const struct broker *broker, const struct trans
         return "expired: its checker said rollback, and no later check confirmed it; it needs no "
                "action";
     }
-    if (!transaction->expired_by_age &&
-        transaction->attempts < live_transaction_check_max(&broker->live)) {
+    if (!transaction->expired_by_age && transaction->attempts < checker_usual_checks(broker)) {
         return "expired: checks were left, so it was probably committed while its topic was "
                "deleted; resolve it with txn commit|rollback";
     }

@@ -30,6 +30,10 @@ void checker_close(struct checker *checker);
 /* Start a round if something is due and its producers are there. */
 void checker_tick(struct checker *checker);
 
+/* The checks within which a healthy producer group is expected to decide: transactionCheckMax, or
+ * Apache's default if that is not set. */
+uint32_t checker_usual_checks(const struct broker *broker);
+
 /* Why a transaction has not been decided, for people: valid until the loop goes on, or the next
  * call. */
 const char *checker_reason(const struct checker *checker, const struct transaction *transaction);

@@ -117,7 +117,7 @@ struct check_candidate respondents_pick(struct broker *broker,
         last_checks_find(&broker->txn->last_checks, transaction->position);
     struct check_choice choice = {
         .attempts = transaction->attempts,
-        .attempts_max = live_transaction_check_max(&broker->live),
+        .attempts_max = checker_usual_checks(broker),
         .interval_ms = live_transaction_check_interval_ms(&broker->live),
         .last_client = last == NULL ? 0 : last->asked.client,
         .unanswered = last != NULL && !last->answered,

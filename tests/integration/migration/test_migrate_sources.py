@@ -49,7 +49,7 @@ class Plan(unittest.TestCase):
         for key, value, status in (
                 ("fileReservedTime", 24, 0), ("fileReservedTime", 168, WARNINGS),
                 ("maxMessageSize", 8 << 20, WARNINGS), ("maxMessageSize", 9 << 20, BLOCKERS),
-                ("timerMaxDelaySec", 400 * 86400, BLOCKERS), ("transactionCheckMax", 5, WARNINGS),
+                ("timerMaxDelaySec", 400 * 86400, BLOCKERS), ("transactionTimeOut", 5, WARNINGS),
                 ("messageDelayLevel", "1s " * 65, BLOCKERS), ("filterServerNums", 1, BLOCKERS),
                 ("timerRocksDBEnable", "true", BLOCKERS), ("transRocksDBEnable", "true", BLOCKERS),
                 ("authenticationProvider", "com.example.Ldap", BLOCKERS),
@@ -59,6 +59,13 @@ class Plan(unittest.TestCase):
                 self.plan(status)
                 self.source.config = usual
                 self.assertEqual(key in {subject for _, subject in self.found}, status != 0)
+
+    def test_it_does_not_advise_apaches_limit_of_checks(self):
+        for value in (15, 5):
+            self.source.config = {**self.source.config, "transactionCheckMax": value}
+            (finding,) = (each for each in self.plan(0)["findings"]
+                          if each["subject"] == "transactionCheckMax")
+            self.assertIn("Leave it out", finding["remedy"])
 
     def test_batch_queues_block_a_copy_but_not_a_drain(self):
         self.source.topics = {"T": {**TOPIC, "attributes": {"queue.type": "BatchCQ"}}}

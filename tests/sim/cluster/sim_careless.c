@@ -66,7 +66,7 @@ void sim_careless_on_check(const struct broker *leader, const struct channel *as
     const struct last_check *last = last_checks_find(&leader->txn->last_checks, half->position);
     const struct transaction *open = machine_transaction_find(leader->machine, half->position);
     if (half->kind == LEDGER_BANK && !is_of_bank(member) && (last == NULL || last->answered) &&
-        2 * open->attempts < live_transaction_check_max(&leader->live) &&
+        2 * open->attempts < checker_usual_checks(leader) &&
         open->attempts * live_transaction_check_interval_ms(&leader->live) < CHECK_TOPIC_TIME_MS &&
         bank_is_at_hand(leader, half)) {
         sim_violation("check-back", "%s is asked about transfer %" PRIu64 ", and not the bank",

@@ -17,7 +17,7 @@
 #include <inttypes.h>
 
 enum {
-    CHECK_MAX_DEFAULT = 15,
+    CHECK_MAX_OF_APACHE = 15,
     LOCK_LEASE_DEFAULT_MS = 60000,
     /* A transaction can use this many checks while faults last, and get no response to any. */
     CHECKS_IN_CHAOS = 6,
@@ -31,7 +31,7 @@ void sim_correct_draw(struct sim_plan *plan)
     plan->race_clients = 0;
     plan->bank_clients = (uint32_t)sim_between(SIM_FAULT, 2, 4);
     plan->queues = (uint32_t)u64_max(plan->queues, 2); // Or a consumer would be idle.
-    plan->check_max = CHECK_MAX_DEFAULT;
+    plan->check_max = CHECK_MAX_OF_APACHE;
     plan->check_interval_ms = (uint32_t)u64_max(1000, plan->chaos_us / SIM_MS / CHECKS_IN_CHAOS);
     plan->weights[SIM_FAULT_KILL_CLIENT] += 5;
     plan->weights[SIM_FAULT_PAUSE_CLIENT] += 5;

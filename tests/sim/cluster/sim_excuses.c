@@ -114,7 +114,7 @@ static bool explains_expired(const struct suspect *suspect)
         return true;
     }
     return half->claiming ? ledger_counts()->claims_in_doubt > 0
-                          : check_max < SIM_CHECK_MAX_USUAL && half->attempts >= check_max;
+                          : check_max != SIM_CHECK_MAX_USUAL && half->attempts >= check_max;
 }
 
 static bool explains_dropped(const struct suspect *suspect)

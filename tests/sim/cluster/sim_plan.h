@@ -56,8 +56,8 @@ enum sim_fault {
 };
 
 enum { SIM_OPERATIONS_NODES_MIN = 7 };
-/* A transactionCheckMax that no transaction reaches. */
-enum { SIM_CHECK_MAX_USUAL = 1000 };
+/* The default transactionCheckMax: checks slow down, and go on. */
+enum { SIM_CHECK_MAX_USUAL = 0 };
 
 struct sim_plan {
     uint32_t nodes;  /* Those that the groups begin with. */

@@ -204,6 +204,7 @@ static void after_the_last_check_it_expires_visibly_and_can_be_settled(void **st
     struct command response;
     struct half checked;
     int checks = 0;
+    harness_leader(harness)->settings.transaction_check_max = 15;
     connect_producer(pipe);
     struct half half = make_half(pipe, "U1");
     for (int i = 0; i < 20; i++) {
@@ -231,6 +232,122 @@ static void after_the_last_check_it_expires_visibly_and_can_be_settled(void **st
     assert_int_equal(response.code, 0);
     assert_int_equal(count_visible(pipe, &message), 1);
     assert_int_equal(message.sys_flag & SYS_FLAG_TRANSACTION_MASK, SYS_FLAG_COMMIT);
+    harness_disconnect(pipe);
+    harness_free(harness);
+}
+
+/* Waits for the next check, and returns how many seconds that took; 0 if none comes in 10 min. */
+static unsigned await_check(struct harness_pipe *pipe, struct half *checked)
+{
+    for (unsigned seconds = 1; seconds <= 600; seconds++) {
+        harness_advance(pipe->replica->harness, 1000);
+        if (receive_check(pipe, checked)) {
+            connect_producer(pipe);
+            return seconds;
+        }
+        if (seconds % 30 == 0) {
+            connect_producer(pipe);
+        }
+    }
+    return 0;
+}
+
+static void a_commit_is_delivered_within_a_minute_of_a_ten_minute_outage(void **state)
+{
+    (void)state;
+    struct harness *harness = harness_new(1);
+    harness_raise_level(harness);
+    struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
+    struct half checked;
+    connect_producer(pipe);
+    struct half half = make_half(pipe, "U1");
+    for (unsigned passed = 0; passed < 600;) {
+        unsigned seconds = await_check(pipe, &checked);
+        assert_in_range(seconds, 1, 61);
+        passed += seconds;
+    }
+    assert_int_equal(end_half(pipe, &half, "8", "P"), 0);
+    assert_int_equal(count_visible(pipe, &(struct message){0}), 1);
+    assert_null(
+        machine_transaction_next(harness_leader(harness)->machine, TRANSACTION_EXPIRED, NULL));
+    harness_disconnect(pipe);
+    harness_free(harness);
+}
+
+static void checks_slow_down_to_ten_intervals_and_end_at_the_age_limit(void **state)
+{
+    (void)state;
+    struct harness *harness = new_group(1);
+    struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
+    struct half checked;
+    harness_leader(harness)->settings.transaction_check_interval_ms = 2000;
+    harness_leader(harness)->settings.transaction_age_max_ms = 1500000;
+    connect_producer(pipe);
+    struct half half = make_half(pipe, "U1");
+    const struct transaction *transaction = machine_transaction_find(
+        harness_leader(harness)->machine, strtoull(half.position, NULL, 10));
+    assert_in_range(await_check(pipe, &checked), 6, 7);
+    for (unsigned checks = 1; checks < 100; checks++) {
+        unsigned seconds = 2 * (checks < 16 ? 1 : checks < 80 ? checks / 8 : 10);
+        assert_in_range(await_check(pipe, &checked), seconds, seconds + 1);
+    }
+    while (await_check(pipe, &checked) > 0) {
+    }
+    assert_int_equal(transaction->state, TRANSACTION_EXPIRED);
+    assert_true(transaction->expired_by_age);
+    harness_disconnect(pipe);
+    harness_free(harness);
+}
+
+static void a_slow_transaction_slows_down_no_other_of_its_round(void **state)
+{
+    (void)state;
+    struct harness *harness = new_group(1);
+    struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
+    struct machine *machine = harness_leader(harness)->machine;
+    struct half checked;
+    harness_leader(harness)->settings.transaction_check_interval_ms = 1000;
+    connect_producer(pipe);
+    const struct half slow = make_half(pipe, "U1");
+    for (int i = 0; i < 24; i++) {
+        assert_int_not_equal(await_check(pipe, &checked), 0);
+    }
+    pipe->congested = true;
+    const struct half fresh = make_half(pipe, "U2");
+    harness_advance(harness, 7000);
+    pipe->congested = false;
+    harness_advance(harness, 100);
+    const struct transaction *first =
+        machine_transaction_find(machine, strtoull(slow.position, NULL, 10));
+    const struct transaction *second =
+        machine_transaction_find(machine, strtoull(fresh.position, NULL, 10));
+    assert_int_equal(first->last_check_ms, second->last_check_ms);
+    assert_int_equal(first->due.due - first->last_check_ms, 3000);
+    assert_int_equal(second->due.due - second->last_check_ms, 1000);
+    harness_disconnect(pipe);
+    harness_free(harness);
+}
+
+static void a_limit_keeps_the_interval_and_its_removal_revives_nothing(void **state)
+{
+    (void)state;
+    struct harness *harness = new_group(1);
+    struct harness_pipe *pipe = harness_connect(harness_leader(harness), 5000);
+    struct settings *settings = &harness_leader(harness)->settings;
+    const uint32_t by_default = settings->transaction_check_max;
+    struct half checked;
+    settings->transaction_check_interval_ms = 1000;
+    settings->transaction_check_max = 30;
+    connect_producer(pipe);
+    make_half(pipe, "U1");
+    assert_in_range(await_check(pipe, &checked), 6, 7);
+    for (int checks = 1; checks < 30; checks++) {
+        assert_in_range(await_check(pipe, &checked), 1, 2);
+    }
+    harness_advance(harness, 2000);
+    settings->transaction_check_max = by_default;
+    harness_raise_level(harness);
+    assert_int_equal(await_check(pipe, &checked), 0);
     harness_disconnect(pipe);
     harness_free(harness);
 }
@@ -405,6 +522,10 @@ int main(void)
         cmocka_unit_test(without_a_producer_no_attempt_is_used_up),
         cmocka_unit_test(a_check_that_cannot_be_handed_out_does_not_count),
         cmocka_unit_test(after_the_last_check_it_expires_visibly_and_can_be_settled),
+        cmocka_unit_test(a_commit_is_delivered_within_a_minute_of_a_ten_minute_outage),
+        cmocka_unit_test(checks_slow_down_to_ten_intervals_and_end_at_the_age_limit),
+        cmocka_unit_test(a_slow_transaction_slows_down_no_other_of_its_round),
+        cmocka_unit_test(a_limit_keeps_the_interval_and_its_removal_revives_nothing),
         cmocka_unit_test(a_half_that_is_too_old_is_given_up_though_nobody_could_be_asked),
         cmocka_unit_test(the_age_of_a_half_that_is_checked_anew_begins_anew),
         cmocka_unit_test(no_expiry_follows_a_recheck_that_is_on_its_way),
