@@ -231,7 +231,7 @@ static void put_messages(struct broker *broker, struct pop_reading *reading, con
     uint32_t kept = 0;
     for (uint32_t i = 0; i < reading->batch.count; i++) {
         const struct pop_message *message = &reading->batch.messages[i];
-        struct slice bytes = slice_of(data, message->ref.entry.size);
+        struct slice bytes = slice_of(data, be32_get(data + MESSAGE_AT_SIZE));
         uint64_t mark =
             lite_replay_mark(broker, name_slice(&reading->group), &reading->lite, bytes);
         data += bytes.size;

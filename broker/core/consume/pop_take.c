@@ -214,12 +214,12 @@ static void on_tags_read(struct broker *broker, void *context, enum status statu
         struct pop_choice *choice = &taking->parts[at]->choice;
         uint32_t kept = 0;
         for (uint32_t i = 0; i < choice->count; i++) {
-            uint32_t read = is_new(choice, i) ? choice->messages[i].ref.entry.size : 0;
+            uint32_t read = is_new(choice, i) ? be32_get(rest.data + MESSAGE_AT_SIZE) : 0;
             if (read == 0 || tag_filter_accepts(&taking->pop.filter->tags, rest)) {
                 choice->messages[kept++] = choice->messages[i];
             } else {
                 taking->messages--;
-                taking->bytes -= read;
+                taking->bytes -= choice->messages[i].ref.entry.size;
             }
             rest = slice_from(rest, read);
         }

@@ -84,7 +84,8 @@ static void position_finish(struct position_reader *reader, enum status status);
 /* What neither the log nor the store has may be in history. */
 struct packed_view {
     struct history_search search;
-    struct buf message;
+    uint8_t *message;
+    size_t size;
     reader_cb *done;
     void *context;
 };
@@ -92,21 +93,29 @@ struct packed_view {
 static bool on_packed(struct broker *broker, struct history_search *search, struct slice message)
 {
     struct packed_view *view = CONTAINER_OF(search, struct packed_view, search);
-    packed_message_copy(broker, message, buf_extend(&view->message, message.size));
+    const struct topic *expired = machine_topic_find(broker->machine, slice_text(TOPIC_CHECK_MAX));
+    view->size = message.size;
+    view->message = mem_alloc(view->size);
+    packed_message_copy(broker, message, view->message);
+    // The half message's own position finds it too, and means the original.
+    if (expired != NULL && search->visited_topic_id == expired->id &&
+        be64_get(message.data + MESSAGE_AT_PHYSICAL_OFFSET) == search->position) {
+        messages_name_expired(&view->message, &view->size);
+    }
     return false;
 }
 
 static void on_searched(struct broker *broker, struct history_search *search, enum status status)
 {
     struct packed_view *view = CONTAINER_OF(search, struct packed_view, search);
-    if (view->message.size > 0) {
-        broker->reads->viewed_position = be64_get(view->message.data + MESSAGE_AT_PHYSICAL_OFFSET);
+    if (view->size > 0) {
+        broker->reads->viewed_position = be64_get(view->message + MESSAGE_AT_PHYSICAL_OFFSET);
     } else if (status == STATUS_OK) {
         status = STATUS_NOT_FOUND;
     }
-    view->done(broker, view->context, status, view->message.data, view->message.size);
+    view->done(broker, view->context, status, view->message, view->size);
     broker->reads->viewed_position = 0;
-    buf_close(&view->message);
+    free(view->message);
     free(view);
 }
 
@@ -397,6 +406,9 @@ static bool attempt_locate(struct broker *broker, void *context)
     }
     if (status == STATUS_OK) {
         message_patch(broker, reader->whole, &ref);
+        if (ref.given_up) {
+            messages_name_expired(&reader->whole, &reader->size);
+        }
     }
     position_finish(reader, status);
     return true;

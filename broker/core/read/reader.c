@@ -4,6 +4,8 @@
 #include "broker/core/read/read_service.h"
 #include "broker/features/tiering/tiering.h"
 #include "broker/machine/segments/relocation.h"
+#include "common/base/decimal.h"
+#include "common/base/scoped.h"
 #include "common/remoting/message.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
@@ -44,8 +46,7 @@ struct message_ref message_ref_of(const struct queue *queue, const struct index_
         .topic_id = queue->topic->id,
         .queue_id = queue->id,
         .packed = queue_offset < queue_local_first(queue),
-        .given_up = entry->position != entry->body_position &&
-                    slice_equals_text(name_slice(&queue->topic->name), TOPIC_CHECK_MAX),
+        .given_up = slice_equals_text(name_slice(&queue->topic->name), TOPIC_CHECK_MAX),
     };
 }
 
@@ -89,6 +90,38 @@ void message_complete(uint8_t *message, const struct message_ref *ref, uint64_t 
         be32_put(message + MESSAGE_AT_SYS_FLAG, sys_flag);
         be64_put(message + MESSAGE_AT_PREPARED_OFFSET, origin);
     }
+}
+
+static void put_expired(struct message message, struct buf *out)
+{
+    static const char *const replaced[] = {PROPERTY_REAL_TOPIC, PROPERTY_REAL_QUEUE_ID};
+    SCOPED(buf_close) struct buf properties = {0};
+    char queue[DECIMAL_SIZE_MAX];
+    properties_copy_without(&properties, message.properties, replaced, 2);
+    properties_append(&properties, 0, PROPERTY_REAL_TOPIC, message.topic);
+    properties_append(&properties, 0, PROPERTY_REAL_QUEUE_ID,
+                      slice_of(queue, decimal_format(message.queue_id, queue)));
+    if (properties.size <= MESSAGE_PROPERTIES_MAX) {
+        message.properties = buf_slice(&properties);
+    }
+    message.magic = 0;
+    message.topic = slice_text(TOPIC_CHECK_MAX);
+    message.queue_id = 0;
+    message_encode(&message, out);
+}
+
+void messages_name_expired(uint8_t **data, size_t *size)
+{
+    struct buf named = {0};
+    struct message message;
+    size_t used;
+    for (struct slice rest = slice_of(*data, *size);
+         message_decode(rest, &message, &used) == STATUS_OK; rest = slice_from(rest, used)) {
+        put_expired(message, &named);
+    }
+    free(*data);
+    *data = named.data;
+    *size = named.size;
 }
 
 bool message_intact(const uint8_t *bytes, size_t size, const struct index_entry *entry)
@@ -426,6 +459,9 @@ static void finish(struct message_reader *reader, enum status status)
         status = STATUS_NOT_FOUND; // Cut meanwhile; its place may hold anything by now.
     } else if (placed && (status == STATUS_CORRUPT || status == STATUS_NOT_FOUND)) {
         message_suspect(reader->broker, next_position(reader));
+    }
+    if (status == STATUS_OK && reader->refs[0].given_up) {
+        messages_name_expired(&reader->data, &reader->size);
     }
     cold_reads_leave(&reader->broker->reads->cold_reads, &reader->cold);
     reader->done(reader->broker, reader->context, status, reader->data, reader->size);

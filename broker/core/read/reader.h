@@ -33,6 +33,12 @@ uint64_t message_origin(const struct machine *machine, const struct index_entry 
 void message_complete(uint8_t *message, const struct message_ref *ref, uint64_t origin,
                       struct host store_host);
 
+/* TRANS_CHECK_MAX_TIME_TOPIC refers to half messages, whose bytes name the producer's topic, and
+ * clients choose the listener by that name. This replaces the allocation *data with one in which
+ * the messages name the system topic and its queue, and have their own in REAL_TOPIC and REAL_QID.
+ */
+void messages_name_expired(uint8_t **data, size_t *size);
+
 /* Are these the bytes that were applied? A flipped bit on the disk must not reach a client. */
 bool message_intact(const uint8_t *bytes, size_t size, const struct index_entry *entry);
 /* They are not: say so, and have the log looked at there. */
@@ -71,7 +77,8 @@ static inline bool read_has_room(size_t *bytes, size_t size)
 }
 
 /* Read up to READ_MESSAGES_MAX messages, of READ_BYTES_MAX bytes together; done is called exactly
- * once, maybe before this returns. Copies refs. */
+ * once, maybe before this returns. Copies refs. All or none of them are `given_up`; those come back
+ * renamed, and so in another size than their index entries state. */
 void read_messages(struct broker *broker, const struct message_ref *refs, uint32_t count,
                    reader_cb *done, void *context);
 

@@ -176,7 +176,7 @@ static void on_round(struct broker *broker, void *context, enum status status, u
     sieve->bytes += size;
     size_t at = 0;
     for (uint32_t i = 0; i < sieve->ref_count && !sieve->ended; i++) {
-        size_t message_size = sieve->refs[i].entry.size;
+        size_t message_size = be32_get(data + at + MESSAGE_AT_SIZE);
         ASSERT(at + message_size <= size);
         if (!take(sieve, &sieve->refs[i], slice_of(data + at, message_size))) {
             sieve->ended = true;

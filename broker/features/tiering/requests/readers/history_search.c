@@ -262,6 +262,7 @@ static void on_block(struct broker *broker, struct block_read *read, enum status
         searching->step = STEP_PACK;
     } else if (status == STATUS_OK && is_wanted(searching, &entry, message)) {
         buf_put_le64(&searching->visited, entry.position);
+        searching->search->visited_topic_id = read->run.topic_id;
         if (!searching->search->visit(broker, searching->search, message)) {
             searching->failure = STATUS_OK;
             searching->step = STEP_OVER;
