@@ -1,7 +1,6 @@
 #include "admin/cluster/dead_letters.h"
 
 #include "admin/format/output.h"
-#include "common/base/decimal.h"
 #include "common/base/min_max.h"
 #include "common/remoting/body_group.h"
 #include "common/remoting/body_stats.h"
@@ -9,6 +8,7 @@
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/response_status.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -24,7 +24,8 @@ enum {
 static enum cli_exit add_queues(struct cli *cli, const struct broker_data *broker,
                                 const struct name *group, struct letter_queues *out);
 static enum cli_exit read_mark(struct cli *cli, struct letter_queue *queue);
-static enum cli_exit read_discarded(struct cli *cli, struct letter_queue *queue);
+static enum cli_exit read_trail(struct cli *cli, const struct letter_queue *queue, int64_t offset,
+                                const char *name, json_t **member);
 static enum cli_exit store_mark(struct cli *cli, const struct letter_queue *queue, int64_t mark,
                                 int32_t *code);
 static enum cli_exit create_group(struct cli *cli, const struct broker_data *broker);
@@ -103,7 +104,7 @@ static enum cli_exit add_queues(struct cli *cli, const struct broker_data *broke
         code = read_mark(cli, &queue);
         out->queues[out->count] = queue;
         if (code == CLI_OK && queue.mark < queue.next) {
-            code = read_discarded(cli, &out->queues[out->count]);
+            code = read_trail(cli, &queue, -1, "gaps", &out->queues[out->count].discarded);
         }
         out->count++;
     }
@@ -206,22 +207,25 @@ static enum cli_exit create_group(struct cli *cli, const struct broker_data *bro
 
 /* --- Discarded letters -------------------------------------------------------------------- */
 
-/* Apache and earlier releases reject the request, in various ways, and have no such letters. */
-static enum cli_exit read_discarded(struct cli *cli, struct letter_queue *queue)
+/* Returns a new reference to a member of the queue's trail, for one offset or -1. Apache and
+ * earlier releases reject the request, in various ways, which leaves *member as it is. */
+static enum cli_exit read_trail(struct cli *cli, const struct letter_queue *queue, int64_t offset,
+                                const char *name, json_t **member)
 {
     struct command request;
     struct buf scratch = {0};
     struct cli_reply reply = {0};
     struct cli quiet = cli_quiet(cli);
     begin_mark(queue, REQUEST_RAFTMQ_TRAIL, &scratch, &request);
+    command_add_i64(&request, "offset", offset, &scratch);
     enum cli_exit code = call_leader(&quiet, queue->broker, &request, &reply);
     if (code != CLI_OK) {
         code = call_leader(cli, queue->broker, &request, &reply); // Again, to report the failure.
     }
     if (code == CLI_OK && reply.command.code == RESPONSE_SUCCESS) {
         json_t *trail = json_parse(reply.command.body);
-        queue->discarded = json_incref(
-            json_object_get(json_array_get(json_object_get(trail, "queues"), 0), "gaps"));
+        *member =
+            json_incref(json_object_get(json_array_get(json_object_get(trail, "queues"), 0), name));
         json_decref(trail);
     } else if (code == CLI_OK && reply.command.code != RESPONSE_REQUEST_CODE_NOT_SUPPORTED &&
                reply.command.code != RESPONSE_NO_PERMISSION) {
@@ -244,24 +248,25 @@ int64_t letter_queue_discarded(const struct letter_queue *queue, int64_t from, i
 }
 
 enum cli_exit letter_queue_discard(struct cli *cli, const struct letter_queue *queue, int64_t from,
-                                   int64_t to, bool *recorded)
+                                   int64_t to, enum status *status)
 {
     struct command request;
     struct buf scratch = {0};
     struct cli_reply reply = {0};
-    enum cli_exit code = CLI_OK;
-    *recorded = queue->discarded != NULL;
-    if (*recorded) {
-        buf_reserve(&scratch, 128);
-        begin_mark(queue, REQUEST_RAFTMQ_DISCARD_LETTERS, &scratch, &request);
-        command_add_i64(&request, "from", from, &scratch);
-        command_add_i64(&request, "to", to, &scratch);
-        code = call_leader(cli, queue->broker, &request, &reply);
-        *recorded = code == CLI_OK && reply.command.code == RESPONSE_SUCCESS;
+    *status = STATUS_NOT_SUPPORTED;
+    if (queue->discarded == NULL) {
+        return CLI_OK;
     }
-    if (code == CLI_OK && queue->discarded != NULL && !*recorded &&
-        reply.command.code != RESPONSE_REQUEST_CODE_NOT_SUPPORTED) {
-        code = cli_refused(cli, queue->broker->name, &reply.command);
+    buf_reserve(&scratch, 128);
+    begin_mark(queue, REQUEST_RAFTMQ_DISCARD_LETTERS, &scratch, &request);
+    command_add_i64(&request, "from", from, &scratch);
+    command_add_i64(&request, "to", to, &scratch);
+    enum cli_exit code = call_leader(cli, queue->broker, &request, &reply);
+    if (code == CLI_OK && reply.command.code != RESPONSE_REQUEST_CODE_NOT_SUPPORTED) {
+        *status = response_status(&reply.command);
+        if (*status != STATUS_OK && *status != STATUS_EXISTS) {
+            code = cli_refused(cli, queue->broker->name, &reply.command);
+        }
     }
     cli_reply_close(&reply);
     buf_close(&scratch);
@@ -354,25 +359,6 @@ void letter_id_format(const struct letter_queue *queue, int64_t offset, char id[
              queue->id, offset);
 }
 
-bool letter_id_parse(const char *id, struct slice *broker, int32_t *queue, int64_t *offset)
-{
-    const char *last = strrchr(id, ':');
-    const char *middle = last;
-    while (middle != NULL && middle > id && middle[-1] != ':') {
-        middle--;
-    }
-    int64_t number;
-    if (last == NULL || middle <= id + 1 ||
-        !decimal_parse(slice_of(middle, (size_t)(last - middle)), &number) || number < 0 ||
-        number >= QUEUES_PER_TOPIC_MAX || !decimal_parse(slice_text(last + 1), offset) ||
-        *offset < 0) {
-        return false;
-    }
-    *broker = slice_of(id, (size_t)(middle - 1 - id));
-    *queue = (int32_t)number;
-    return true;
-}
-
 void letter_key(const struct letter_queue *queue, const struct message *letter, struct buf *key)
 {
     struct slice unique;
@@ -395,6 +381,12 @@ enum cli_exit letter_has_copy(struct cli *cli, const struct letter_queue *queue,
         *found ? CLI_OK : find_copy(cli, queue, letter, name_slice(&queue->retry), found);
     if (code == CLI_OK && !*found) {
         code = find_copy(cli, queue, letter, name_slice(&queue->topic), found);
+    }
+    if (code == CLI_OK && !*found && queue->discarded != NULL) { // A letter can outlast its copy.
+        json_t *replayed = NULL;
+        code = read_trail(cli, queue, letter->queue_offset, "replayed", &replayed);
+        *found = json_is_true(replayed);
+        json_decref(replayed);
     }
     return code;
 }

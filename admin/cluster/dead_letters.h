@@ -4,7 +4,7 @@
  * broker group that has it:
  *
  *   replayed  a copy of the letter names it (PROPERTY_DEAD_LETTER). The copy is found by the
- *             message's unique key; it is younger than the letter, so retention takes it later.
+ *             message's unique key. From feature level 9 on, the broker also has a record of it.
  *   discarded the broker has a record of it, from feature level 8 on.
  *   mark      the offset of GROUP_DEAD_LETTERS in the queue: all letters below it are settled. It
  *             never goes back. Purging moves it; replaying moves it over letters that are replayed.
@@ -47,10 +47,11 @@ void letter_queues_close(struct letter_queues *queues);
 /* Settle all letters of a queue below an offset, unless that is so already; changes queue->mark. */
 enum cli_exit letter_queue_settle(struct cli *cli, struct letter_queue *queue, int64_t mark);
 
-/* Discards the letters [from, to), with a record of the user. Sets *recorded to false, and does
- * nothing, if the broker keeps no such records. */
+/* Discards the letters [from, to), with a record of the user. Nothing is done unless *status is
+ * STATUS_OK. STATUS_NOT_SUPPORTED: the broker keeps no such records. STATUS_EXISTS: the one letter
+ * was replayed. */
 enum cli_exit letter_queue_discard(struct cli *cli, const struct letter_queue *queue, int64_t from,
-                                   int64_t to, bool *recorded);
+                                   int64_t to, enum status *status);
 /* Counts the discarded ones among the letters [from, to). */
 int64_t letter_queue_discarded(const struct letter_queue *queue, int64_t from, int64_t to);
 
@@ -71,8 +72,6 @@ void letter_reader_close(struct letter_reader *reader);
 
 /* "BROKER:QUEUE:OFFSET", what a letter is called. */
 void letter_id_format(const struct letter_queue *queue, int64_t offset, char id[LETTER_ID_SIZE]);
-/* Take it apart: the broker group's part borrows from id. False if it is none. */
-bool letter_id_parse(const char *id, struct slice *broker, int32_t *queue, int64_t *offset);
 
 /* The key by which a letter's copies are found: its unique key, or else one made of the id. Written
  * to *key. */

@@ -4,6 +4,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/response_status.h"
 #include "common/remoting/send_header.h"
 
 /* What a message keeps of itself: how the body is packed. All else says how it was stored. */
@@ -11,7 +12,7 @@ enum { SYS_FLAG_COMPRESSION_TYPE = 0x700 };
 
 static enum cli_exit send_copy(struct cli *cli, const struct letter_queue *queue,
                                const struct message *letter, struct slice properties,
-                               int64_t *position);
+                               int64_t *position, enum replay *outcome);
 static enum cli_exit look_where_it_went(struct cli *cli, const struct letter_queue *queue,
                                         int64_t position, enum replay *outcome);
 
@@ -42,10 +43,11 @@ enum cli_exit replay_send(struct cli *cli, const struct letter_queue *queue,
                           enum replay *outcome)
 {
     int64_t position = 0;
-    enum cli_exit code = send_copy(cli, queue, message, properties, &position);
     *outcome = REPLAY_SENT;
-    return code == CLI_OK && !cli->dry_run ? look_where_it_went(cli, queue, position, outcome)
-                                           : code;
+    enum cli_exit code = send_copy(cli, queue, message, properties, &position, outcome);
+    return code == CLI_OK && !cli->dry_run && *outcome == REPLAY_SENT
+               ? look_where_it_went(cli, queue, position, outcome)
+               : code;
 }
 
 void replay_keep_properties(const struct message *message, struct buf *out)
@@ -59,6 +61,7 @@ void replay_keep_properties(const struct message *message, struct buf *out)
         PROPERTY_TIMER_OUT_MS,   PROPERTY_TRANSACTION_PREPARED,
         PROPERTY_POP_RECEIPT,    "RECONSUME_TIME",
         "MAX_RECONSUME_TIMES",   "CONSUME_START_TIME",
+        PROPERTY_RESENT,
     };
     properties_copy_without(out, message->properties, unwanted,
                             sizeof unwanted / sizeof unwanted[0]);
@@ -83,7 +86,7 @@ bool replay_properties(const struct letter_queue *queue, const struct message *l
 
 static enum cli_exit send_copy(struct cli *cli, const struct letter_queue *queue,
                                const struct message *letter, struct slice properties,
-                               int64_t *position)
+                               int64_t *position, enum replay *outcome)
 {
     struct command request;
     struct cli_reply reply = {0};
@@ -107,7 +110,9 @@ static enum cli_exit send_copy(struct cli *cli, const struct letter_queue *queue
     request.body = letter->body;
     enum cli_exit code = call_leader_once(cli, queue->broker, &request, &reply);
     const struct command *answer = &reply.command;
-    if (code == CLI_OK && !is_stored(answer)) {
+    if (code == CLI_OK && response_status(answer) == STATUS_EXISTS) {
+        *outcome = REPLAY_BEFORE;
+    } else if (code == CLI_OK && !is_stored(answer)) {
         code = cli_refused(cli, queue->broker->name, answer);
     } else if (code == CLI_OK && !cli->dry_run &&
                (!command_find(answer, "msgId", &id) ||

@@ -10,7 +10,7 @@
 
 enum replay {
     REPLAY_SENT,
-    REPLAY_BEFORE, /* It has a copy already; nothing was sent. */
+    REPLAY_BEFORE, /* It has a copy already, or is discarded; nothing was stored. */
     /* The broker put the copy among the dead letters again: the group holds queue locks, and from
      * an orderly group it takes only what that has given up. */
     REPLAY_DIVERTED,
@@ -29,7 +29,8 @@ bool replay_properties(const struct letter_queue *queue, const struct message *l
 /* Append the properties that any copy of a message keeps. */
 void replay_keep_properties(const struct message *message, struct buf *out);
 
-/* Send a copy of any message to queue->retry, whether or not it has one. */
+/* Send a copy of any message to queue->retry. The broker rejects a second one that names the same
+ * subject, from feature level 9 on. */
 enum cli_exit replay_send(struct cli *cli, const struct letter_queue *queue,
                           const struct message *message, struct slice properties,
                           enum replay *outcome);

@@ -101,7 +101,7 @@ struct letter_queue *letter_queue_named(const struct letter_queues *queues, cons
 {
     struct slice broker;
     int32_t number;
-    if (!letter_id_parse(id, &broker, &number, offset)) {
+    if (!letter_id_parse(slice_text(id), &broker, &number, offset)) {
         return NULL;
     }
     for (size_t i = 0; i < queues->count; i++) {
@@ -121,7 +121,7 @@ enum cli_exit letter_name_resolve(struct cli *cli, const char *group, const char
     json_t *original = NULL;
     json_t *letter = NULL;
     snprintf(id, LETTER_ID_SIZE, "%s", name);
-    if (letter_id_parse(name, &(struct slice){0}, &(int32_t){0}, &(int64_t){0}) ||
+    if (letter_id_parse(slice_text(name), &(struct slice){0}, &(int32_t){0}, &(int64_t){0}) ||
         !topic_dead_letter_of(slice_text(group), &topic)) {
         return CLI_OK;
     }
@@ -174,9 +174,8 @@ const struct cli_command dlq_commands[] = {
         .arguments = "GROUP [LETTER...]",
         .summary = "Redeliver dead-letter messages to their consumer group",
         .notes = "Each message is copied to the group's retry topic with its retry count reset.\n"
-                 "Replayed messages are skipped, so an interrupted run can be repeated. No\n"
-                 "message is lost; one is duplicated only if the broker stores its first copy\n"
-                 "after the second run looked for it.\n"
+                 "The broker replays a message once, so runs may be repeated or overlap. With\n"
+                 "Apache RocketMQ or below feature level 9, run only one at a time.\n"
                  "\n"
                  "The replay stops if the group's consumers would not read the copy, as when they\n"
                  "broadcast or pull and do not subscribe to the retry topic.\n",

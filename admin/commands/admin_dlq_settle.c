@@ -115,7 +115,7 @@ static enum cli_exit check_names(struct replay_run *run)
         struct slice broker;
         int32_t number;
         int64_t offset;
-        if (!letter_id_parse(*at, &broker, &number, &offset)) {
+        if (!letter_id_parse(slice_text(*at), &broker, &number, &offset)) {
             return cli_fail(run->cli, CLI_USAGE,
                             "BROKER:QUEUE:OFFSET is wanted, as `dlq show` has it, not %s", *at);
         }
@@ -200,13 +200,14 @@ static enum cli_exit discard_one(struct cli *cli, struct letter_queue *queue, in
     struct message letter;
     enum cli_exit code = CLI_OK;
     bool settled = offset < queue->mark || !letter_reader_next(cli, &reader, &letter, &code);
-    bool recorded = true;
+    enum status status = STATUS_OK;
     code = settled ? code : letter_has_copy(cli, queue, &letter, &settled);
     letter_reader_close(&reader);
     if (code == CLI_OK && !settled) {
-        code = letter_queue_discard(cli, queue, offset, offset + 1, &recorded);
+        code = letter_queue_discard(cli, queue, offset, offset + 1, &status);
+        settled = status == STATUS_EXISTS;
     }
-    if (code == CLI_OK && !recorded) {
+    if (code == CLI_OK && status == STATUS_NOT_SUPPORTED) {
         code = cli_fail(cli, CLI_FAILED,
                         "%.*s cannot discard one letter; that needs feature level 8, so upgrade "
                         "every node",
@@ -294,10 +295,10 @@ static enum cli_exit purge_queue(struct cli *cli, struct letter_queue *queue,
     }
     json_t *row = json_pack("{s:o, s:i, s:I}", "broker", json_slice(queue->broker->name), "queue",
                             queue->id, "letters", (json_int_t)(end - queue->mark));
-    bool recorded = false;
+    enum status status;
     if (options->yes || cli->dry_run) {
-        code = letter_queue_discard(cli, queue, queue->mark, end, &recorded);
-        code = code == CLI_OK && !recorded ? letter_queue_settle(cli, queue, end) : code;
+        code = letter_queue_discard(cli, queue, queue->mark, end, &status);
+        code = code == CLI_OK && status != STATUS_OK ? letter_queue_settle(cli, queue, end) : code;
     }
     if (code == CLI_OK) {
         json_array_append(rows, row);

@@ -1,6 +1,7 @@
 /* Reads the paged rows that an entry will need, so that its apply finds them resident. */
 #include "broker/machine/delays/timer_index.h"
 #include "broker/machine/machine_internal.h"
+#include "broker/machine/paged/expiring.h"
 #include "broker/machine/queues/key_window.h"
 #include "broker/machine/queues/late_copies.h"
 #include "broker/machine/queues/window.h"
@@ -100,7 +101,8 @@ enum status machine_foresee(struct machine *machine, struct slice payload,
     struct index_scope scope = {.rows = *fetch};
     struct index_scope *outer = machine_index_scope(machine, &scope);
     timer_index_foresee(machine);
-    if (machine->expiring.count > 0) {
+    // The table of remedies lasts for a year, and must not slow down ordinary messages.
+    if (machine->expiring.count > (expiring_until_ms(machine, TABLE_REMEDIES) > 0)) {
         arrivals_foresee(machine, reader, &operation);
     }
     uint32_t ended = 0; // An upper bound on the deliveries that the entry's earlier operations end.

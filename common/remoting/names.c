@@ -1,5 +1,6 @@
 #include "common/remoting/names.h"
 
+#include "common/base/decimal.h"
 #include "common/base/limits.h"
 
 static const char *const system_topics[] = {
@@ -123,6 +124,30 @@ struct slice topic_group(struct slice topic)
         return slice_from(topic, sizeof DEAD_LETTER_PREFIX - 1);
     }
     return (struct slice){0};
+}
+
+/* Takes ":NUMBER" off the end of *text. */
+static bool take_last_number(struct slice *text, int64_t *number)
+{
+    size_t at = text->size;
+    while (at > 0 && text->data[at - 1] != ':') {
+        at--;
+    }
+    bool valid = at > 1 && decimal_parse(slice_from(*text, at), number) && *number >= 0;
+    text->size = valid ? at - 1 : 0;
+    return valid;
+}
+
+bool letter_id_parse(struct slice id, struct slice *broker, int32_t *queue, int64_t *offset)
+{
+    int64_t number;
+    if (!take_last_number(&id, offset) || !take_last_number(&id, &number) ||
+        number >= QUEUES_PER_TOPIC_MAX) {
+        return false;
+    }
+    *broker = id;
+    *queue = (int32_t)number;
+    return true;
 }
 
 bool broker_name_valid(struct slice name)

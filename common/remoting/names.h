@@ -61,6 +61,9 @@ bool topic_dead_letter_of(struct slice group, struct name *topic);
 /* The group of a retry or dead-letter topic; borrows from topic. Empty for other topics. */
 struct slice topic_group(struct slice topic);
 
+/* Takes "BROKER:QUEUE:OFFSET" apart; *broker borrows from id. False if it is no such name. */
+bool letter_id_parse(struct slice id, struct slice *broker, int32_t *queue, int64_t *offset);
+
 /* "broker-a", or "room@broker-a": clients that share out queues by machine room
  * (AllocateMessageQueueByMachineRoom) look for the room there. */
 bool broker_name_valid(struct slice name);

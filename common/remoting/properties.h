@@ -27,6 +27,7 @@ enum { PROPERTY_NAME_END = 0x01, PROPERTY_END = 0x02 };
 #define PROPERTY_TRACE "TRACE_ON"
 #define PROPERTY_CLUSTER "CLUSTER"
 #define PROPERTY_DEAD_LETTER "RAFTMQ_DEAD_LETTER" /* Of a replayed copy: its dead letter. */
+#define PROPERTY_RESENT "RAFTMQ_RESENT"           /* Of a resent copy: the original's position. */
 #define PROPERTY_POP_RECEIPT "POP_CK"
 #define PROPERTY_FIRST_POP_TIME "1ST_POP_TIME"
 #define PROPERTY_REPLY_TO_CLIENT "REPLY_TO_CLIENT"

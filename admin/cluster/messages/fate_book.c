@@ -504,7 +504,7 @@ static json_t *deleted_at(struct fate_book *book, const char *name)
     struct slice broker;
     int32_t id;
     int64_t offset;
-    if (!letter_id_parse(name, &broker, &id, &offset)) {
+    if (!letter_id_parse(slice_text(name), &broker, &id, &offset)) {
         return NULL;
     }
     json_t *row = json_pack("{s:o, s:i, s:I, s:b}", "broker", json_slice(broker), "queue", id,

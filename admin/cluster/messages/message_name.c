@@ -63,7 +63,7 @@ static struct message_name parse(const char *text)
         parse_number(at + 1, end, &name.offset) && parse_name(text, first, &name.topic)) {
         name.form = NAME_PLACE;
         name.queue = (int32_t)queue;
-    } else if (letter_id_parse(text, &broker, &name.queue, &name.offset) &&
+    } else if (letter_id_parse(slice_text(text), &broker, &name.queue, &name.offset) &&
                name_set(&name.broker, broker)) {
         name.form = NAME_PLACE;
     } else if (parse_token(slice_text(text), &name) ||

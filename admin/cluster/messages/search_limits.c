@@ -49,7 +49,8 @@ enum cli_exit search_bad_cursor(struct cli *cli)
 enum cli_exit queue_cursor_parse(struct cli *cli, const char *text, struct queue_cursor *cursor)
 {
     *cursor = (struct queue_cursor){0};
-    return text == NULL || letter_id_parse(text, &cursor->broker, &cursor->queue, &cursor->offset)
+    return text == NULL || letter_id_parse(slice_text(text), &cursor->broker, &cursor->queue,
+                                           &cursor->offset)
                ? CLI_OK
                : search_bad_cursor(cli);
 }

@@ -5,12 +5,23 @@
 #include "admin/cluster/metadata/inventory.h"
 #include "admin/cluster/replay.h"
 #include "admin/format/output.h"
+#include "common/base/decimal.h"
 #include "common/base/limits.h"
 #include "common/base/scoped.h"
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/properties.h"
+
+struct resend_options {
+    bool again;
+};
+
+static const struct cli_flag flags[] = {
+    {'a', "again", CLI_SWITCH, NULL, "also if it was resent to this consumer group before",
+     offsetof(struct resend_options, again), 0, 0},
+    {0},
+};
 
 static bool reads_topic(const json_t *detail, const char *topic)
 {
@@ -57,7 +68,7 @@ static enum cli_exit check_group(struct cli *cli, const struct letter_queue *que
 
 /* Builds the copy's properties. PROPERTY_RETRY_TOPIC gets the original topic, because consumers
  * present a retried message under that name. */
-static enum cli_exit copy_properties(struct cli *cli, const struct message *message,
+static enum cli_exit copy_properties(struct cli *cli, const struct message *message, bool again,
                                      struct buf *out)
 {
     static const char *const replaced[] = {PROPERTY_RETRY_TOPIC};
@@ -69,17 +80,22 @@ static enum cli_exit copy_properties(struct cli *cli, const struct message *mess
     replay_keep_properties(message, &kept);
     properties_copy_without(out, buf_slice(&kept), replaced, OUTPUT_COUNT(replaced));
     properties_append(out, 0, PROPERTY_RETRY_TOPIC, message->topic);
+    if (!again) {
+        char position[DECIMAL_SIZE_MAX];
+        properties_append(out, 0, PROPERTY_RESENT,
+                          slice_of(position, decimal_format(message->physical_offset, position)));
+    }
     buf_close(&kept);
     return out->size <= MESSAGE_PROPERTIES_MAX
                ? CLI_OK
                : cli_fail(cli, CLI_FAILED, "the message has no space for another property");
 }
 
-static enum cli_exit run_resend(struct cli *cli, const void *options, char **arguments)
+static enum cli_exit run_resend(struct cli *cli, const void *opaque, char **arguments)
 {
     static const struct column members[] = {
         {"topic", "topic"}, {"message", "message"}, {"group", "group"}, {"result", "result"}};
-    (void)options;
+    const struct resend_options *options = opaque;
     struct slice topic = slice_text(arguments[0]);
     struct slice group = slice_text(arguments[2]);
     if (topic_is_dead_letter(topic) || topic_is_retry(topic)) {
@@ -102,7 +118,7 @@ static enum cli_exit run_resend(struct cli *cli, const void *options, char **arg
         return code;
     }
     SCOPED(buf_close) struct buf properties = {0};
-    code = copy_properties(cli, &found.message, &properties);
+    code = copy_properties(cli, &found.message, options->again, &properties);
     if (code != CLI_OK) {
         return code;
     }
@@ -110,6 +126,10 @@ static enum cli_exit run_resend(struct cli *cli, const void *options, char **arg
     code = replay_send(cli, &found.queue, &found.message, buf_slice(&properties), &outcome);
     if (code != CLI_OK) {
         return code;
+    }
+    if (outcome == REPLAY_BEFORE) {
+        return cli_fail(cli, CLI_FAILED, "it was resent to %s before, so nothing was sent%s",
+                        arguments[2], cli_hint(cli, "; --again sends another copy"));
     }
     if (outcome == REPLAY_DIVERTED) {
         return cli_fail(cli, CLI_FAILED, "%s consumes in order, so the copy became a dead letter",
@@ -130,9 +150,11 @@ const struct cli_command message_resend_commands[] = {
         .arguments = "TOPIC MESSAGE CONSUMER-GROUP",
         .summary = "Deliver a message again, to one consumer group",
         .notes =
-            "A copy with the same id goes to the consumer group's retry topic, each time you run\n"
-            "this. Orderly, broadcasting and Java's lite pull consumers get no "
+            "A copy with the same id goes to the consumer group's retry topic, once unless you\n"
+            "give --again. Orderly, broadcasting and Java's lite pull consumers get no "
             "copies.\n" MESSAGE_NAME_NOTES,
+        .flags = flags,
+        .options_size = sizeof(struct resend_options),
         .arguments_min = 3,
         .arguments_max = 3,
         .run = run_resend,

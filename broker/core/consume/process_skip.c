@@ -11,6 +11,7 @@
 #include "broker/core/stats/queue_owners.h"
 #include "broker/machine/consumers/pops.h"
 #include "broker/machine/consumers/queue_work.h"
+#include "broker/machine/state/feature.h"
 #include "common/base/min_max.h"
 #include "common/base/scoped.h"
 #include "common/remoting/body_heartbeat.h"
@@ -129,6 +130,8 @@ static void on_skipped(struct broker *broker, const struct waiter *waiter,
         broker_reply_status(broker, &waiter->to, result->status,
                             result->status == STATUS_NOT_FOUND
                                 ? "that delivery has just ended; nothing was skipped"
+                            : result->status == STATUS_STALE
+                                ? "the group has just passed that message; nothing was skipped"
                                 : NULL);
         return;
     }
@@ -143,7 +146,7 @@ static void on_skipped(struct broker *broker, const struct waiter *waiter,
     reply(broker, &waiter->to, &skip);
 }
 
-static void put_operation(struct buf *entry, const struct skip *skip)
+static void put_operation(const struct broker *broker, struct buf *entry, const struct skip *skip)
 {
     struct slice group = name_slice(&skip->group);
     struct slice topic = name_slice(&skip->topic);
@@ -162,7 +165,11 @@ static void put_operation(struct buf *entry, const struct skip *skip)
                                                  .queue_id = skip->queue_id,
                                                  .offset = skip->offset + 1,
                                                  .reset = true};
+    size_t begin = entry->size;
     entry_put_offsets(entry, offsets);
+    if (machine_has(broker->machine, CAPABILITY_SINGLE_REMEDIES)) {
+        entry_operation_set_version(entry, begin, VERSION_THIRD);
+    }
     free(offsets);
 }
 
@@ -198,7 +205,7 @@ enum status process_skip_message(struct broker *broker, struct request *request)
     struct skip *kept = mem_alloc(sizeof *kept);
     *kept = skip;
     serving_sign(broker, request, false, entry);
-    put_operation(entry, &skip);
+    put_operation(broker, entry, &skip);
     proposer_add(&broker->proposer,
                  &(struct waiter){.done = on_skipped, .context = kept, .to = request->to});
     return STATUS_PENDING;

@@ -5,6 +5,7 @@
 #include "broker/core/consume/processors.h"
 #include "broker/core/consume/serving.h"
 #include "broker/machine/consumers/pops.h"
+#include "broker/machine/consumers/remedies.h"
 #include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/body_heartbeat.h"
@@ -74,6 +75,10 @@ static void put_queue(struct inquiry *inquiry, const struct queue *queue)
         json_member_int(json, "deliveries", popped.repeats + 1);
         json_member_bool(json, "held",
                          popped.pop_ms != POP_RELEASED && popped.due_ms > broker_now_ms(broker));
+    }
+    if (inquiry->offset >= 0 &&
+        letter_is_replayed(broker->machine, topic, queue->id, inquiry->offset)) {
+        json_member_bool(json, "replayed", true);
     }
     put_gaps(inquiry, queue->id);
     json_end(json, '}');

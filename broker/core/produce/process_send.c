@@ -27,6 +27,7 @@
 #include "broker/core/txn/publication.h"
 #include "broker/core/txn/transaction_id.h"
 #include "broker/core/txn/txn_service.h"
+#include "broker/machine/consumers/remedies.h"
 #include "broker/machine/consumers/subscriptions.h"
 #include "broker/machine/state/feature.h"
 #include "common/remoting/names.h"
@@ -45,6 +46,7 @@ struct send {
     bool create;
     bool widens; /* `created` is its retry topic with more queues. */
     bool half;
+    bool remedy; /* An operator's copy (remedies.h). */
     struct send_delay delay;
     struct name dead_letter; /* Where it goes instead, if it was tried often enough; else empty. */
     int32_t queue_id;
@@ -176,7 +178,16 @@ static enum status check_retry(struct broker *broker, struct request *request, s
                             "the group of topic %.*s does not exist and may not be created",
                             SLICE_ARGS(header->topic));
     }
-    if (send_is_replay(header)) {
+    bool replay = send_is_copy(header, PROPERTY_DEAD_LETTER);
+    send->remedy = (replay || send_is_copy(header, PROPERTY_RESENT)) &&
+                   machine_has(broker->machine, CAPABILITY_SINGLE_REMEDIES);
+    if (send->remedy) { // Apply decides. This is for dry runs.
+        bool spent = remedy_is_spent(broker->machine, header->topic, header->properties);
+        if (spent || machine_index_status(broker->machine) != STATUS_OK) {
+            return spent ? STATUS_EXISTS : machine_index_status(broker->machine);
+        }
+    }
+    if (replay) {
         return send_replay_check(broker, request, header);
     }
     int32_t max = retry_times_max(group, request->command->version, header->max_reconsume_times);
@@ -457,7 +468,7 @@ static enum operation_type operation_of(const struct send *send)
     if (send->lite.names.size > 0) {
         return OPERATION_LITE_MESSAGE;
     }
-    return send->half ? OPERATION_HALF : OPERATION_MESSAGE;
+    return send->half ? OPERATION_HALF : send->remedy ? OPERATION_REMEDY : OPERATION_MESSAGE;
 }
 
 /* What stands before the message in the operation. */

@@ -5,11 +5,10 @@
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 
-bool send_is_replay(const struct send_header *header)
+bool send_is_copy(const struct send_header *header, const char *property)
 {
     struct slice value;
-    return header->reconsume_times == 0 &&
-           properties_find(header->properties, PROPERTY_DEAD_LETTER, &value) &&
+    return header->reconsume_times == 0 && properties_find(header->properties, property, &value) &&
            !properties_find(header->properties, PROPERTY_DELAY, &value);
 }
 

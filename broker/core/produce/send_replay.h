@@ -7,9 +7,9 @@
 #include "broker/core/channel/request.h"
 #include "common/remoting/send_header.h"
 
-/* Whether a send to a retry topic comes from `raftmq dlq replay`. False if a consumer is sending
- * such a copy back. */
-bool send_is_replay(const struct send_header *header);
+/* Whether a send to a retry topic is an operator's copy that names its subject in this property.
+ * False if a consumer is sending such a copy back. */
+bool send_is_copy(const struct send_header *header, const char *property);
 
 /* Checks that a replayed message can be consumed. Errors, with a remark: STATUS_REFUSED if the
  * group's consumers would not read it. */

@@ -1,9 +1,9 @@
 // Downloading a message, and resending it to one consumer group.
 import { explain, get, post } from "./api.js";
-import { actionButton, suggest } from "./dialogs.js";
+import { actionButton, field, given, suggest } from "./dialogs.js";
 import { t } from "./language.js";
 import { viewer } from "./rights.js";
-import { banner, button, facts, fill, h } from "./ui.js";
+import { banner, button, facts, fill, h, select } from "./ui.js";
 
 const REVOKE_MS = 60000; // The browser reads the address after the click.
 
@@ -31,7 +31,7 @@ async function complete(shown, place) {
 /** @param {Message} message @param {string} place */
 function resendButton({ topic }, place) {
   /** @param {Record<string, string>} values @param {Params} more */
-  const resend = ({ group }, more = {}) => post("message/resend", { topic, message: place, group, ...more });
+  const resend = (values, more = {}) => post("message/resend", { topic, message: place, ...given(values), ...more });
   return actionButton(t`Resend`, {
     title: t`Resend ${place}`,
     effect: t`One consumer group gets a copy through its retry topic. Other groups get nothing.`,
@@ -41,7 +41,8 @@ function resendButton({ topic }, place) {
         const names = new Set(items.flatMap(({ consumers = {} }) => Object.keys(consumers)));
         groups.querySelector("datalist")?.append(...[...names].map((value) => h("option", { value })));
       }, () => {});
-      return [groups];
+      const label = t`If it was resent before`;
+      return [groups, field(label, select("again", label, [["", t`Send nothing`], ["true", t`Send another copy`]]))];
     },
     preview: (values) => resend(values, { "dry-run": true })
       .then(() => facts([[t`Topic`, topic], [t`Message`, place], [t`Consumer group`, values.group]])),

@@ -10,6 +10,7 @@
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/state/feature.h"
 #include "broker/machine/state/item_store.h"
+#include "common/remoting/names.h"
 
 #include <stdlib.h>
 
@@ -86,7 +87,7 @@ struct operation_commit operation_commit_at(const struct operation *operation, u
 static enum status commit_apply(struct machine *machine, const struct operation *operation,
                                 uint32_t i)
 {
-    const struct operation_commit told = operation_commit_at(operation, i);
+    struct operation_commit told = operation_commit_at(operation, i);
     const struct offset_commit *commit = &told.commit;
     struct topic *topic = topic_find(machine, commit->topic);
     if (topic == NULL) {
@@ -111,6 +112,12 @@ static enum status commit_apply(struct machine *machine, const struct operation 
     if (operation->type == OPERATION_OFFSETS && operation->version < VERSION_SECOND) {
         state.end = OFFSET_MAX;
     }
+    if (operation->version == VERSION_THIRD && state.offset >= commit->offset) {
+        return STATUS_STALE;
+    }
+    // Of two overlapping replays, the slower must not open letters again.
+    told.sets &= !machine_has(machine, CAPABILITY_SINGLE_REMEDIES) ||
+                 !slice_equals_text(commit->group, GROUP_DEAD_LETTERS);
     uint64_t index = machine_has(machine, CAPABILITY_LASTING_RESETS) ? machine->entry_index : 0;
     int64_t former = state.offset;
     enum offset_verdict verdict = offset_rule(&state, &told, machine->meta.clock_ms, index);

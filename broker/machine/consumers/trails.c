@@ -1,5 +1,6 @@
 /* How apply keeps the trails (trails.h). */
 #include "broker/machine/consumers/offset_row.h"
+#include "broker/machine/consumers/remedies.h"
 #include "broker/machine/consumers/subscription_table.h"
 #include "broker/machine/machine_internal.h"
 #include "common/base/min_max.h"
@@ -402,6 +403,14 @@ static int64_t first_kept(const struct trail *trail, int32_t queue_id, int64_t o
     return offset;
 }
 
+bool letter_is_given_up(const struct machine *machine, const struct queue *queue, int64_t offset)
+{
+    struct slice group = slice_text(GROUP_DEAD_LETTERS);
+    const struct subscription_row *row = trail_row_find(machine, group, queue->topic->node.key);
+    return offset < logged(machine, group, queue) ||
+           (row != NULL && first_kept(&row->trail, queue->id, offset) > offset);
+}
+
 void apply_write_off(struct machine *machine, const struct operation *operation,
                      struct operation_result *result)
 {
@@ -410,6 +419,11 @@ void apply_write_off(struct machine *machine, const struct operation *operation,
     const struct queue *queue = machine_queue_find(machine, told->topic, told->queue_id);
     if (queue == NULL || !topic_is_dead_letter(told->topic) || told->to > queue->offset_next) {
         result->status = STATUS_NOT_FOUND;
+        return;
+    }
+    if (told->from < told->to && told->from + 1 == told->to &&
+        letter_is_replayed(machine, told->topic, told->queue_id, told->from)) {
+        result->status = STATUS_EXISTS;
         return;
     }
     struct subscription_row *row =

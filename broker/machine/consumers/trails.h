@@ -79,4 +79,7 @@ uint64_t trail_replaced_ms(const struct trail *trail);
 uint64_t letters_discarded(const struct machine *machine, const struct queue *queue,
                            int64_t offset);
 
+/* Whether a letter is discarded, or lies below the offset of GROUP_DEAD_LETTERS. */
+bool letter_is_given_up(const struct machine *machine, const struct queue *queue, int64_t offset);
+
 #endif

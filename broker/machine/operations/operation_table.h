@@ -37,8 +37,11 @@
  *   MODE_PUT             to pull also returns the popped messages of a group that had no mode set.
  *   MESSAGE, DELAYED,    says that the proposer has compared the message with the one that has its
  *   LITE_MESSAGE         key in the old window (old_window.h). Feature level 4; only when needed.
+ *
+ * Version 3 of OFFSETS, from feature level 9 on, is a skip: it fails with STATUS_STALE if the
+ * consumer group has reached the offset already.
  */
-enum { VERSION_FIRST = 1, VERSION_SECOND = 2 };
+enum { VERSION_FIRST = 1, VERSION_SECOND = 2, VERSION_THIRD = 3 };
 
 enum decision {
     /* The producer does not know the outcome. No operation is logged for this. */
@@ -241,7 +244,8 @@ struct operation_sign {
     bool overtakes;    /* It is a reset, and a consumer has pulled more than it has committed. */
 };
 
-/* WRITE_OFF discards the dead letters [from, to). STATUS_LIMIT: too many lie beyond open ones. */
+/* WRITE_OFF discards the dead letters [from, to). STATUS_LIMIT: too many lie beyond open ones.
+ * STATUS_EXISTS, from feature level 9 on: it names one letter, and that was replayed. */
 struct operation_write_off {
     struct slice topic;
     struct slice user;
@@ -582,7 +586,7 @@ struct operation_receipts {
         apply_settle, foresee_nothing, settle_valid,                                               \
         MAP, SHOWN(settle.half_position), INT(settle.decision))                                    \
     OWN(OFFSETS, 7, offsets, "Consumer offsets.",                                                  \
-        (BASICS, 2, 2, CLIENT, HELD, NONE, 0), apply_offsets, foresee_nothing, any_body,           \
+        (BASICS, 2, 3, CLIENT, HELD, NONE, 0), apply_offsets, foresee_nothing, any_body,           \
         MAP, LIST(offsets.commits, offsets.count, TEXT(offsets.commits[0].group, GROUP_NAME_MAX),  \
              TEXT(offsets.commits[0].topic, TOPIC_NAME_DERIVED_MAX),                               \
              INT(offsets.commits[0].queue_id),                                                     \
@@ -894,10 +898,6 @@ struct operation_receipts {
         (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_lapse, foresee_nothing, any_body,      \
         MAP, TEXT(lapse.group, GROUP_NAME_MAX), TEXT(lapse.topic, TOPIC_NAME_DERIVED_MAX),         \
         INT(lapse.served_ms))                                                                      \
-    OWN(STOP_TOPIC, 110, stop_topic, "A backlog begins or ceases to stop sends to its topic.",     \
-        (OWED_STAYS, 1, 1, LEADER, HELD, NONE, 0), apply_stop_topic, foresee_nothing, any_body,    \
-        MAP, TEXT(stop_topic.group, GROUP_NAME_MAX),                                               \
-        TEXT(stop_topic.topic, TOPIC_NAME_DERIVED_MAX), INT(stop_topic.stops))                     \
     OWN(UNSUBSCRIBE, 99, unsubscribe, "An operator ends one subscription.",                        \
         (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_unsubscribe, foresee_nothing, any_body,\
         MAP, TEXT(unsubscribe.group, GROUP_NAME_MAX),                                              \
@@ -910,13 +910,21 @@ struct operation_receipts {
         (SUBSCRIPTIONS, 1, 1, CLIENT, HELD, NONE, 0), apply_sign, foresee_nothing, any_body,       \
         MAP, TEXT(sign.user, NAME_MAX_SIZE), INT(sign.overtakes))                                  \
     OWN(WRITE_OFF, 102, write_off, "An operator discards dead letters.",                           \
-        (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_write_off, foresee_nothing, any_body,  \
+        (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_write_off, remedy_foresee, any_body,   \
         MAP, TEXT(write_off.topic, TOPIC_NAME_DERIVED_MAX), TEXT(write_off.user, NAME_MAX_SIZE),   \
         INT(write_off.queue_id), INT(write_off.from), INT(write_off.to))                           \
     OWN(END_FILTERS, 103, end_filters, "No consumer uses a replaced filter any more.",             \
         (SUBSCRIPTIONS, 1, 1, LEADER, HELD, NONE, 0), apply_end_filters, foresee_nothing, any_body,\
         MAP, TEXT(end_filters.group, GROUP_NAME_MAX),                                              \
-        TEXT(end_filters.topic, TOPIC_NAME_DERIVED_MAX), INT(end_filters.replaced_ms))
+        TEXT(end_filters.topic, TOPIC_NAME_DERIVED_MAX), INT(end_filters.replaced_ms))             \
+    SHARED(REMEDY, 104, messages, "MESSAGE of an operator's copy, unless its subject has one.",    \
+        (SINGLE_REMEDIES, 1, 2, CLIENT, HELD, MESSAGE, STORES | ARRIVES | ONCE),                   \
+        apply_remedy, remedy_foresee, any_body,                                                    \
+        PACKED, REST(messages, 1, ANY_SIZE))                                                       \
+    OWN(STOP_TOPIC, 105, stop_topic, "A backlog begins or ceases to stop sends to its topic.",     \
+        (OWED_STAYS, 1, 1, LEADER, HELD, NONE, 0), apply_stop_topic, foresee_nothing, any_body,    \
+        MAP, TEXT(stop_topic.group, GROUP_NAME_MAX),                                               \
+        TEXT(stop_topic.topic, TOPIC_NAME_DERIVED_MAX), INT(stop_topic.stops))
 
 /* Lists of fields that several rows of OPERATION_TABLE share. */
 // NOLINTBEGIN(bugprone-macro-parentheses): these are paths of members.

@@ -14,6 +14,7 @@ enum { EXPIRING_NAME_MAX = 64, EXPIRING_VALUE_MAX = 256 };
 /* The ids of tables. A topic's deduplication window uses the topic's id as its table id. */
 #define TABLE_PROCESSES (UINT64_MAX - 1)
 #define TABLE_JOINS (UINT64_MAX - 2)
+#define TABLE_REMEDIES (UINT64_MAX - 3)
 #define TABLE_OF_KEYS(topic_id) ((topic_id) | UINT64_C(1) << 62)
 #define TABLE_OF_RECALLS(topic_id) ((topic_id) | UINT64_C(1) << 63)
 

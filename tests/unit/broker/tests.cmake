@@ -127,6 +127,7 @@ raftmq_unit_test(broker/core/history/trails
                  SOURCES ${HISTORY_SCENE} ${CMAKE_SOURCE_DIR}/tests/support/halves.c LINK raftmq_core)
 raftmq_unit_test(broker/core/history/expired_names
                  SOURCES ${HISTORY_SCENE} ${CMAKE_SOURCE_DIR}/tests/support/halves.c LINK raftmq_core)
+raftmq_unit_test(broker/core/history/remedies SOURCES ${HISTORY_SCENE} LINK raftmq_core)
 raftmq_unit_test(broker/core/history/queue_contract
                  SOURCES ${HISTORY_SCENE} ${CMAKE_SOURCE_DIR}/tests/support/halves.c LINK raftmq_core)
 raftmq_unit_test(broker/core/metadata/retention SOURCES ${HARNESS} LINK raftmq_core)

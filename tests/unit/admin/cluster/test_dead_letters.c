@@ -221,16 +221,16 @@ static void a_letter_has_a_name_of_three_parts(void **state)
     struct slice broker;
     int32_t queue;
     int64_t offset;
-    assert_true(letter_id_parse("broker-a:1:42", &broker, &queue, &offset));
+    assert_true(letter_id_parse(slice_text("broker-a:1:42"), &broker, &queue, &offset));
     assert_true(slice_equals_text(broker, "broker-a"));
     assert_int_equal(queue, 1);
     assert_int_equal(offset, 42);
-    assert_true(letter_id_parse("a:b:0:0", &broker, &queue, &offset));
+    assert_true(letter_id_parse(slice_text("a:b:0:0"), &broker, &queue, &offset));
     assert_true(slice_equals_text(broker, "a:b"));
     const char *const wrong[] = {"",     ":",      "a",      "a:1",    ":0:1",     "a:0:",
                                  "a::1", "a:-1:0", "a:0x:1", "a:0:-1", "a:1024:0", "a:0:9e9"};
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
-        assert_false(letter_id_parse(wrong[i], &broker, &queue, &offset));
+        assert_false(letter_id_parse(slice_text(wrong[i]), &broker, &queue, &offset));
     }
 }
 
