@@ -18,6 +18,7 @@
 #include "tests/sim/cluster/sim_order.h"
 #include "tests/sim/cluster/sim_priority.h"
 #include "tests/sim/cluster/sim_record.h"
+#include "tests/sim/cluster/sim_remedies.h"
 #include "tests/sim/cluster/sim_reuse.h"
 #include "tests/sim/cluster/sim_twins.h"
 #include "tests/sim/os/sim_thread.h"
@@ -301,6 +302,7 @@ void sim_client_send_plain(struct sim_client *client)
         change_window(client);
     }
     sim_absence_forget(client);
+    sim_remedies_send(client);
     if (client->plan->history) {
         sim_client_change_history(client);
     }

@@ -174,6 +174,7 @@ struct ledger_group {
     struct map recognised;  /* Messages of topics with a window, by topic and UNIQ_KEY. */
     struct map delayed;     /* By position, also those that have fired. */
     uint64_t delayed_waiting;
+    uint32_t remedied;        /* A bit for each subject of sim_remedies.h that has a copy. */
     struct map banned;        /* Recalled timers, by digest. */
     struct map popped;        /* By consumer groups, and not acknowledged. */
     struct map deliveries;    /* All there were of them. */

@@ -13,6 +13,7 @@
 #include "tests/sim/cluster/sim_levels.h"
 #include "tests/sim/cluster/sim_lite.h"
 #include "tests/sim/cluster/sim_lmq.h"
+#include "tests/sim/cluster/sim_remedies.h"
 #include "tests/sim/os/sim_world.h"
 
 #include <inttypes.h>
@@ -368,7 +369,7 @@ static void apply_expire(struct ledger_group *group, const struct operation_expi
     if (!expire->age && half->asked_ms < half->provisional_ms) {
         return;
     }
-    if (!expire->age && half->attempts < ledger_check_max()) {
+    if (!expire->age && (ledger_check_max() == 0 || half->attempts < ledger_check_max())) {
         sim_violation("attempts",
                       "the half at %" PRIu64 " of %s is given up after %u of %u attempts",
                       half->position, group->name.text, half->attempts, ledger_check_max());
@@ -656,6 +657,11 @@ static void apply_operation(struct ledger_group *group, const struct operation *
     switch (operation->type) {
     case OPERATION_MESSAGE:
         apply_message(group, operation, position + OPERATION_HEADER);
+        return;
+    case OPERATION_REMEDY:
+        if (sim_remedies_take(group, operation)) {
+            apply_message(group, operation, position + OPERATION_HEADER);
+        }
         return;
     case OPERATION_HALF:
     case OPERATION_HALF_DELAYED:
