@@ -622,6 +622,11 @@ static void apply_consumer_operation(struct ledger_group *group, const struct op
     case OPERATION_RELEASE:
         ledger_apply_release(group, &operation->release);
         return;
+    case OPERATION_REMEDY:
+        if (sim_remedies_take(group, operation)) {
+            apply_message(group, operation, position + OPERATION_HEADER);
+        }
+        return;
     case OPERATION_DEAD_LETTER:
         apply_dead_letter(group, operation, position);
         return;
@@ -657,11 +662,6 @@ static void apply_operation(struct ledger_group *group, const struct operation *
     switch (operation->type) {
     case OPERATION_MESSAGE:
         apply_message(group, operation, position + OPERATION_HEADER);
-        return;
-    case OPERATION_REMEDY:
-        if (sim_remedies_take(group, operation)) {
-            apply_message(group, operation, position + OPERATION_HEADER);
-        }
         return;
     case OPERATION_HALF:
     case OPERATION_HALF_DELAYED:
