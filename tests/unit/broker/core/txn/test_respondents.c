@@ -356,6 +356,7 @@ static void every_instance_gets_its_turn(void **state)
 static void a_late_rollback_counts_for_an_expired_transaction(void **state)
 {
     (void)state;
+    harness_leader(harness)->settings.transaction_check_max = 15;
     const struct producer *slow = start(NULL);
     const struct half half = orphan();
     run(9 * MINUTE_MS);
