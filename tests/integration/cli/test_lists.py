@@ -157,7 +157,7 @@ class Lists(unittest.TestCase):
                 self.assertIn(text, self.cluster.cli("message", "resend", "news", place, group,
                                                      *flags, expect=code))
         self.cluster.post("message/resend", 200, ADMIN, topic="news", message="broker-a:0:0",
-                          group="press")
+                          group="press", again=True)
         self.assertEqual([(copy.body, copy.properties["RETRY_TOPIC"], copy.properties["TAGS"])
                           for copy in read_queue(broker, "%RETRY%press", 0)],
                          [(b"again", "news", "t")] * 2)
