@@ -5,6 +5,7 @@
 #include "admin/agent/rejoin.h"
 #include "common/base/min_max.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/error_form.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 #include "common/remoting/sends/idempotent.h"
@@ -46,6 +47,7 @@ struct pending {
     int32_t opaque;
     int32_t their_opaque;
     enum serialize_type form;
+    enum error_form error_form;
     bool oneway;
     bool blocked;  /* The request waits in backlog.blocked rather than in backlog.waiting. */
     bool replaced; /* A later request supersedes this one, so a repeat could undo the later one. */
@@ -198,8 +200,8 @@ static void put_back(struct agent_backlog *backlog, struct pending *pending)
 static void finish(struct agent_backlog *backlog, struct pending *pending,
                    const struct command *response)
 {
-    if (!pending->oneway) {
-        struct command copy = *response;
+    struct command copy = *response;
+    if (!pending->oneway && error_form_apply(pending->error_form, &copy)) {
         rejoin_amend(agent_of(backlog), pending->code, &copy);
         application_respond(backlog->application, pending->their_opaque, pending->form, &copy);
     }
@@ -420,6 +422,7 @@ bool backlog_add(struct agent_backlog *backlog, const struct command *request, s
                                 .code = copy.code,
                                 .their_opaque = request->opaque,
                                 .form = request->serialize_type,
+                                .error_form = error_form_of(request),
                                 .oneway = command_is_oneway(request),
                                 .in_doubt = serial.age_ms > 0,
                                 .doubted_ms = now_of(backlog),

@@ -1,6 +1,6 @@
 #include "admin/agent/ends.h"
 
-#include "common/remoting/codes.h"
+#include "common/remoting/error_form.h"
 #include "common/remoting/response_status.h"
 
 enum { UNHEARD_TIMEOUT_MS = 5000 };
@@ -69,13 +69,12 @@ void application_reject(struct conn *conn, const struct command *request, enum s
                         const char *remark)
 {
     struct command response;
-    // An offset query gets no rejection, because some consumers take any rejection to mean "no
-    // offset", and skip to the end of the queue.
-    if (conn == NULL || command_is_oneway(request) ||
-        request->code == REQUEST_QUERY_CONSUMER_OFFSET) {
+    if (conn == NULL || command_is_oneway(request)) {
         return;
     }
     command_init_response(&response, request, 0);
     response_set_status(&response, status, slice_text(remark));
-    conn_send_command(conn, &response);
+    if (error_form_apply(error_form_of(request), &response)) {
+        conn_send_command(conn, &response);
+    }
 }

@@ -352,14 +352,8 @@ static bool serve(struct broker *broker, struct dispatch *dispatch)
     request.scratch_size = 0;
     request.remark[0] = '\0';
     request.is_explained = request.is_result = false;
-    request.to = (struct reply_to){
-        .channel_id = request.channel == NULL ? channel->id : request.channel->id,
-        .code = command->code,
-        .opaque = command->opaque,
-        .serialize_type = (uint8_t)command->serialize_type,
-        .oneway = command_is_oneway(command),
-        .arrived_ms = dispatch->arrived_ms,
-    };
+    request.to = reply_to_of(request.channel == NULL ? channel : request.channel, command);
+    request.to.arrived_ms = dispatch->arrived_ms;
     if (command->remark.size > 0 && request_has_trait(command->code, REQ_NUMBERED)) {
         (void)serial_parse(command->remark, &request.to.serial, &(int32_t){0});
     }

@@ -33,12 +33,12 @@ class Frame:
         self.body = body
 
 
-def encode(code, fields, body=b"", opaque=0, flag=0):
+def encode(code, fields, body=b"", opaque=0, flag=0, client=("OTHER", 479)):
     header = json.dumps(
         {
             "code": code,
-            "language": "OTHER",
-            "version": 479,
+            "language": client[0],
+            "version": client[1],
             "opaque": opaque,
             "flag": flag,
             "extFields": fields,

@@ -15,7 +15,8 @@ static uint64_t clock_now(void *context)
 
 static uint64_t replica_monotonic(void *context)
 {
-    return ((struct harness_replica *)context)->harness->now_ms;
+    const struct harness_replica *replica = context;
+    return replica->harness->now_ms - replica->stood_ms;
 }
 
 static uint64_t replica_wall(void *context)
@@ -590,7 +591,9 @@ void harness_send(struct harness_pipe *pipe, int32_t code, int32_t opaque, int32
     command_init_request(&command, code, opaque);
     command.flag = flag;
     command.version = pipe->version != 0 ? pipe->version : command.version;
-    command.language = pipe->from_go ? LANGUAGE_GO : command.language;
+    command.language = pipe->from_go    ? LANGUAGE_GO
+                       : pipe->from_cpp ? LANGUAGE_CPP
+                                        : command.language;
     command.body = body;
     va_start(args, body);
     for (const char *name; (name = va_arg(args, const char *)) != NULL;) {

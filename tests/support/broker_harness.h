@@ -28,6 +28,7 @@ struct harness_pipe {
     bool closed;                    /* By the broker. */
     int32_t version;                /* That harness_send() claims; 0: raftmq's own. */
     bool from_go;                   /* It claims to be the Go client. */
+    bool from_cpp;                  /* Or the C++ client. */
     struct credentials credentials; /* harness_send() signs with them; empty: it does not. */
 };
 
@@ -45,8 +46,9 @@ struct harness_replica {
     struct store_job *store_jobs[STORE_READS_RUNNING_MAX];
     size_t store_job_count;
     struct clock clock;
-    int64_t skew_ms; /* Of its wall clock. */
-    bool silent;     /* The others do not know its clock. */
+    int64_t skew_ms;   /* Of its wall clock. */
+    uint64_t stood_ms; /* For so long, both its clocks have stood still. */
+    bool silent;       /* The others do not know its clock. */
     bool room;
     bool fresh;
     bool behind;                        /* It is always one committed entry behind. */

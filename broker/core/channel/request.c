@@ -5,6 +5,7 @@
 #include "broker/core/channel/response_room.h"
 #include "broker/core/config/settings_addresses.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/error_form.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/response_status.h"
 
@@ -42,7 +43,11 @@ struct reply_to reply_to_of(const struct channel *channel, const struct command 
                              .code = command->code,
                              .opaque = command->opaque,
                              .serialize_type = (uint8_t)command->serialize_type,
-                             .oneway = command_is_oneway(command)};
+                             .oneway = command_is_oneway(command),
+                             // A follower that relays the request gives the error its form.
+                             .error_form = channel->member_id != 0 || channel->via != NULL
+                                               ? ERROR_PLAIN
+                                               : (uint8_t)error_form_of(command)};
 }
 
 void reply_init(struct command *response, const struct reply_to *to, int32_t code)
@@ -60,7 +65,7 @@ void broker_reply(struct broker *broker, const struct reply_to *to, struct comma
     if (response->code != RESPONSE_SUCCESS) {
         request_count_rejection(broker, to, response);
     }
-    if (to->oneway) {
+    if (to->oneway || !error_form_apply((enum error_form)to->error_form, response)) {
         return;
     }
     struct channel *channel = channels_find(&broker->channels, to->channel_id);

@@ -16,6 +16,7 @@ struct reply_to {
     int32_t opaque;
     uint8_t serialize_type;
     bool oneway;
+    uint8_t error_form;   /* An enum error_form. */
     uint64_t arrived_ms;  /* Monotonic; see replication/late_requests.h. */
     struct serial serial; /* Numbers the one operation that stores the request's messages. */
     const struct rejected_request *about; /* NULL, except from reply_about(). */

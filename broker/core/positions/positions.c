@@ -7,6 +7,7 @@
 #include "common/remoting/attributes/lite_names.h"
 #include "common/remoting/body_heartbeat.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/error_form.h"
 #include "common/remoting/extension.h"
 #include "common/remoting/names.h"
 
@@ -492,22 +493,12 @@ static bool lacks_evidence(const struct broker *broker, const struct position *a
            !has_joined(broker, at, NULL, judgment);
 }
 
-/* Whether the sender does not wait for the result of its commit. The Go and Node.js clients do not
- * set the one-way flag, so they are recognized by language and version. The Node.js client poses as
- * Java client 3. */
-static bool is_one_way(const struct request *request)
-{
-    enum { VERSION_4_ABOUT = 200 };
-    const struct command *command = request->command;
-    return request->to.oneway || command->language == LANGUAGE_GO ||
-           (command->language == LANGUAGE_JAVA && command->version < VERSION_4_ABOUT);
-}
-
 /* A one-way commit counts as a consumer's even without a membership, because it may arrive before
  * the first heartbeat. */
 bool position_commit_is_consumers(const struct request *request, struct slice group)
 {
-    return is_one_way(request) || channel_consumes_in(request->channel, group) != NULL;
+    return commit_is_one_way(request->command) ||
+           channel_consumes_in(request->channel, group) != NULL;
 }
 
 enum status position_commit_ignore(struct broker *broker, struct request *request,
@@ -515,7 +506,8 @@ enum status position_commit_ignore(struct broker *broker, struct request *reques
 {
     const struct client_group *joined = channel_consumes_in(request->channel, group);
     struct slice value;
-    if (is_one_way(request) || joined == NULL || joined->consume_type != CONSUME_ACTIVELY ||
+    if (commit_is_one_way(request->command) || joined == NULL ||
+        joined->consume_type != CONSUME_ACTIVELY ||
         command_find(request->command, FIELD_PROGRESS, &value)) {
         return STATUS_OK;
     }

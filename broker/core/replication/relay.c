@@ -29,7 +29,6 @@ struct relayed {
     uint64_t orphaned_ms; /* When that leader was seen to have a successor; or 0. */
     bool copy_only;
     bool gets_response;
-    bool mute;    /* No answer is better than a refusal. */
     bool leaving; /* A copy that no later one repeats: a client left a group. */
     bool watch;   /* The leader may hold it for POP_WATCH_MS. */
     struct reply_to to;
@@ -152,18 +151,9 @@ static void relayed_free(struct relay *relay, struct relayed *relayed)
     relay->count--;
 }
 
-/* Java's clients before 5.0 take any refusal to tell a consumer's offset for "there is none", and
- * begin anew: at the first message, or behind all. Without an answer they ask again. */
-bool takes_refusal_for_none(const struct command *request)
-{
-    enum { QUERY_CONSUMER_OFFSET = 14, VERSION_5_0_0 = 413 };
-    return request->code == QUERY_CONSUMER_OFFSET && request->language == LANGUAGE_JAVA &&
-           request->version < VERSION_5_0_0;
-}
-
 static void end(struct relay *relay, struct relayed *relayed, enum status why)
 {
-    if (!relayed->copy_only && !relayed->mute) {
+    if (!relayed->copy_only) {
         broker_reply_status(relay->broker, &relayed->to, why, NULL);
     }
     relayed_free(relay, relayed);
@@ -189,10 +179,9 @@ enum status relay_request(struct relay *relay, const struct request *request, en
     if (!fits(request->command, broker->settings->security.authentication)) {
         return STATUS_INVALID_ARGUMENT;
     }
-    bool mute = takes_refusal_for_none(request->command);
     struct holder *holder = channel_holder(&broker->channels, request->channel);
     if (!holder_may_take(holder, SHARE_RELAYED, relay->count + 1, RELAY_WAITING_MAX)) {
-        return mute ? STATUS_PENDING : STATUS_OVERLOADED;
+        return STATUS_OVERLOADED;
     }
     // What waits goes first: a client's requests stay in their order.
     bool copy_only = kind != RELAY_REQUEST;
@@ -201,7 +190,7 @@ enum status relay_request(struct relay *relay, const struct request *request, en
     bool room =
         holder_may_take(holder, SHARE_RELAYED_BYTES, relay->kept_bytes + 1, RELAY_KEPT_BYTES_MAX);
     if (hold && !room) {
-        return mute ? STATUS_PENDING : STATUS_OVERLOADED;
+        return STATUS_OVERLOADED;
     }
     struct relayed *relayed = mem_zalloc(sizeof *relayed);
     relayed->to = request->to;
@@ -209,7 +198,6 @@ enum status relay_request(struct relay *relay, const struct request *request, en
     holder_take(holder, SHARE_RELAYED, 1);
     relayed->copy_only = copy_only;
     relayed->gets_response = gets_response(relay, request->command, copy_only);
-    relayed->mute = mute;
     relayed->watch = request->command->code == REQUEST_NOTIFICATION &&
                      command_find(request->command, POP_FIELD_WATCH, &(struct slice){0});
     relayed->number = ++relay->taken;
@@ -420,8 +408,7 @@ bool relay_on_answer(struct relay *relay, const struct command *answer)
         hold_again(relay, relayed, clock_monotonic_ms(relay->broker->ports->clock))) {
         return true;
     }
-    bool refused = answer->code != RESPONSE_SUCCESS && answer->code != RESPONSE_QUERY_NOT_FOUND;
-    if (!relayed->copy_only && !(relayed->mute && refused)) {
+    if (!relayed->copy_only) {
         struct command copy = *answer;
         copy.opaque = relayed->to.opaque;
         copy.serialize_type = (enum serialize_type)relayed->to.serialize_type;

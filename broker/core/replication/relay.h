@@ -34,9 +34,6 @@ enum relay_kind {
  * added to it; else STATUS_PENDING. */
 enum status relay_request(struct relay *relay, const struct request *request, enum relay_kind kind);
 
-/* Must this request get no response rather than a rejection for lack of a leader or of room? */
-bool takes_refusal_for_none(const struct command *request);
-
 /* An answer from the leader; false if it is not to one of these. */
 bool relay_on_answer(struct relay *relay, const struct command *answer);
 /* A request of the leader at the other end of a connection, for a client connected here. */

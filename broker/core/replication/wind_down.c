@@ -4,6 +4,7 @@
 #include "broker/core/channel/request_table.h"
 #include "broker/core/replication/forward_hello.h"
 #include "broker/core/replication/relay.h"
+#include "common/remoting/error_form.h"
 #include "common/remoting/extension.h"
 
 struct declined_send {
@@ -104,11 +105,13 @@ bool wind_down_declines(struct broker *broker, const struct channel *channel,
 {
     bool late = broker->wind_down.phase >= WIND_DOWN_FINISHING && channel->member_id == 0 &&
                 command->code != REQUEST_RAFTMQ_FORWARD_HELLO;
-    // Only a send gets a response: the Go client takes any response to a send-back for success.
-    // Go's own sends do better without one. It retries after 3 s, when the node may be back,
+    // Go's sends do better without a response. It retries after 3 s, when the node may be back,
     // whereas a rejection spends its retries at once on a closed port.
     if (late && is_stock_send(channel, command) && command->language != LANGUAGE_GO) {
         decline(broker, channel, command);
+    } else if (late && error_form_of(command) == ERROR_AS_OFFSET) { // The close would mean "none".
+        const struct reply_to to = reply_to_of(channel, command);
+        broker_reply_status(broker, &to, STATUS_SHUTTING_DOWN, NULL);
     }
     return late;
 }

@@ -284,12 +284,38 @@ class Scripted(unittest.TestCase):
             self.app.send_raw(encode(code, {}, opaque=request.opaque, flag=RESPONSE))
         self.assertEqual(self.take(master, 1).opaque, 5)
 
-    def test_without_a_master_a_send_fails_but_an_offset_query_is_not_answered(self):
+    def ask_as(self, client, code):
+        self.app.send_raw(encode(code, {}, opaque=next(self.app.opaque), client=client))
+
+    def ask_what_ignores_errors(self):
+        self.ask_as(("JAVA", 409), Request.QUERY_CONSUMER_OFFSET)
+        self.ask_as(("GO", 317), Request.CONSUMER_SEND_MSG_BACK)
+        self.ask_as(("CPP", 353), Request.QUERY_CONSUMER_OFFSET)
+        self.ask_as(("JAVA", 409), Request.CONSUMER_SEND_MSG_BACK)
+
+    def expect_no_error_as_a_result(self, code):
+        response = self.app.receive()
+        self.assertEqual((response.opaque, response.code, response.fields["offset"]), (3, 0, "-2"))
+        self.assertEqual(self.told()[:2], (4, code))
+
+    def test_without_a_master_no_client_gets_an_error_that_it_takes_for_a_result(self):
         self.start(hold="200")
         self.listener.close()
-        self.ask(Request.QUERY_CONSUMER_OFFSET)
+        self.ask_what_ignores_errors()
         self.ask(Request.SEND_MESSAGE_V2)
-        self.assertEqual(self.told(), (2, Response.SERVICE_NOT_AVAILABLE, NO_LEADER))
+        self.expect_no_error_as_a_result(Response.SERVICE_NOT_AVAILABLE)
+        self.assertEqual(self.told(), (5, Response.SERVICE_NOT_AVAILABLE, NO_LEADER))
+
+    def test_nor_does_it_get_such_an_error_of_the_master(self):
+        self.start()
+        self.ask_what_ignores_errors()
+        master = self.accept()
+        for _ in range(4):
+            master.respond(master.receive(), Response.NO_PERMISSION)
+        self.expect_no_error_as_a_result(Response.NO_PERMISSION)
+        self.ask_as(("GO", 317), Request.CONSUMER_SEND_MSG_BACK)
+        master.respond(master.receive())
+        self.assertEqual(self.told(), (5, 0, None))
 
     def test_a_waiting_pull_follows_a_master_that_the_first_nameserver_never_hears_of(self):
         self.slave = self.enterContext(socket.create_server(("127.0.0.1", 0)))

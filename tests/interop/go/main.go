@@ -1,5 +1,6 @@
 // rocketmq-client-go under the line protocol of agent.py. Arguments: nameserver, topic.
 // With ORDERLY in the environment, the consumer is orderly and fails on the body "poison".
+// The first delivery of a body "flaky..." is listed as "held", and fails at the command "fail".
 package main
 
 import (
@@ -67,10 +68,18 @@ func main() {
 	}
 	push, err := rocketmq.NewPushConsumer(options...)
 	must(err)
+	fail := make(chan struct{})
 	listen := func(_ context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
 		lock.Lock()
 		defer lock.Unlock()
 		for _, message := range messages {
+			if strings.HasPrefix(string(message.Body), "flaky") && message.ReconsumeTimes == 0 {
+				received = append(received, "held")
+				lock.Unlock()
+				<-fail
+				lock.Lock()
+				return consumer.ConsumeRetryLater, nil
+			}
 			if orderly && string(message.Body) == "poison" {
 				return consumer.SuspendCurrentQueueAMoment, nil
 			}
@@ -88,6 +97,8 @@ func main() {
 		switch command {
 		case "send":
 			_, err = plain.SendSync(context.Background(), message)
+		case "fail":
+			close(fail)
 		case "subscribe":
 			err = push.Subscribe(topic, consumer.MessageSelector{Type: consumer.TAG, Expression: body}, listen)
 		case "transaction":

@@ -2,7 +2,6 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/command_copy.h"
-#include "broker/core/replication/relay.h"
 #include "broker/features/record/record.h"
 #include "broker/features/record/requests/cluster_service.h"
 #include "broker/features/record/requests/peer_news.h"
@@ -99,9 +98,7 @@ enum status catch_up_hold(struct broker *broker, struct request *request)
     struct catch_up *catch_up = &broker->cluster->catch_up;
     size_t size = sizeof(struct held) + command_copy_size(request->command);
     if (broker->stopping || catch_up->held_size + size > HELD_SIZE_MAX) {
-        return takes_refusal_for_none(request->command)
-                   ? STATUS_PENDING
-                   : request_fail(request, STATUS_NO_LEADER, REMARK_BEHIND);
+        return request_fail(request, STATUS_NO_LEADER, REMARK_BEHIND);
     }
     struct held *held = mem_alloc(sizeof *held);
     *held = (struct held){.to = request->to,
@@ -237,9 +234,7 @@ void catch_up_turn(struct broker *broker)
         list_remove(at);
         catch_up->held_size -= held->size;
         if (catch_up->behind || broker->stopping) {
-            if (!takes_refusal_for_none(held->command)) {
-                broker_reply_status(broker, &held->to, STATUS_NO_LEADER, REMARK_BEHIND);
-            }
+            broker_reply_status(broker, &held->to, STATUS_NO_LEADER, REMARK_BEHIND);
         } else if (channel != NULL) {
             broker->redispatch->request(broker, channel, held->command, held->to.arrived_ms);
         }

@@ -3,6 +3,7 @@
 #include "tests/support/test.h"
 
 #include "broker/core/produce/retry.h"
+#include "broker/core/replication/relay.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 #include "tests/support/broker_expect.h"
@@ -320,6 +321,54 @@ static void refusals_have_the_codes_clients_expect(void **state)
     assert_int_equal(send_back(pipe, position, "0", "16"), 14);
 }
 
+static void expect_no_response(struct harness_pipe *go, int64_t position)
+{
+    const struct broker_counters *counters = &go->replica->broker.counters;
+    const struct broker_counters *leaders = &harness_leader(go->replica->harness)->broker.counters;
+    uint64_t refused = counters->requests_refused + leaders->requests_refused;
+    ask_back(go, position, "0", "16");
+    harness_advance(go->replica->harness, 2 * go->replica->settings.hold_ms);
+    expect_silence(go);
+    assert_true(counters->requests_refused + leaders->requests_refused > refused);
+    assert_int_equal(relay_count(go->replica->broker.relay), 0);
+}
+
+/* It takes any response for success, and would commit past the message. */
+static void go_gets_no_response_unless_it_is_stored(void **state)
+{
+    struct world *world = *state;
+    struct harness_replica *leader = harness_leader(world->harness);
+    int64_t position = place_of_new(world, "");
+    for (size_t i = 0; i < 2; i++) {
+        struct harness_pipe *go = harness_connect(&world->harness->replicas[i], 5001);
+        go->from_go = true;
+        expect_no_response(go, position + 1);
+        leader->broker.disk_full = true;
+        expect_no_response(go, position);
+        leader->broker.disk_full = false;
+        assert_int_equal(send_back(go, position, "0", "16"), 0);
+
+        const struct replica_state known = go->replica->broker.state;
+        broker_on_state(&go->replica->broker,
+                        &(struct replica_state){REPLICA_FOLLOWER, known.term, .leader_id = 0});
+        expect_no_response(go, position);
+        broker_on_state(&go->replica->broker, &known);
+        harness_disconnect(go);
+    }
+}
+
+static void an_agent_hears_why_the_send_back_of_go_failed(void **state)
+{
+    struct world *world = *state;
+    struct command request;
+    char text[SERIAL_TEXT_SIZE];
+    command_init_request(&request, 36, 4);
+    request.language = LANGUAGE_GO;
+    command_set_serial(&request, &(struct serial){.sender = 1, .sequence = 1}, text);
+    broker_on_command(&world->pipe->replica->broker, world->pipe->channel, &request);
+    assert_int_equal(answer(world->pipe), 29);
+}
+
 static void a_group_without_retry_queues_loses_what_it_sends_back(void **state)
 {
     struct world *world = *state;
@@ -484,6 +533,8 @@ int main(void)
         TEST(a_consumer_that_left_meanwhile_is_not_answered),
         TEST(a_follower_passes_it_on),
         TEST(refusals_have_the_codes_clients_expect),
+        TEST(go_gets_no_response_unless_it_is_stored),
+        TEST(an_agent_hears_why_the_send_back_of_go_failed),
         TEST(a_group_without_retry_queues_loses_what_it_sends_back),
         TEST(what_is_not_visible_cannot_be_sent_back),
         TEST(properties_that_grow_too_long_are_refused),

@@ -405,6 +405,34 @@ static void a_restarted_replica_does_not_refuse_them_either(void **state)
     expect_silence(stage.client);
 }
 
+static void nor_does_a_leader_for_any_other_reason(void **state)
+{
+    (void)state;
+    struct harness_pipe *java = harness_connect(stage.leader, 6000);
+    java->version = 409; // 4.9.8
+    harness_send(java, 14, 1, 0, NO_BODY, "topic", "T", NULL);
+    expect_silence(java);
+    harness_send(java, 14, 2, 0, NO_BODY, "consumerGroup", "G", "topic", "X", "queueId", "0", NULL);
+    expect_answer(java, 2, 22);
+    harness_disconnect(java);
+}
+
+/* To them, silence means "no offset" too. */
+static void cpp_and_node_get_the_offset_that_makes_them_ask_again(void **state)
+{
+    (void)state;
+    hears_of_leader(stage.follower, 1, 0);
+    ask_consumer_offset(1, 121); // ali-ons
+    stage.client->from_cpp = true;
+    harness_send(stage.client, 14, 2, 0, NO_BODY, "consumerGroup", "G", "topic", "T", "queueId",
+                 "0", NULL);
+    harness_advance(stage.harness, 1200);
+    for (int32_t opaque = 1; opaque <= 2; opaque++) {
+        const struct command response = expect_answer(stage.client, opaque, 0);
+        assert_int_equal(expect_field(&response, "offset"), -2);
+    }
+}
+
 static void a_restarted_survivor_of_the_only_group_can_be_read(void **state)
 {
     (void)state;
@@ -519,6 +547,8 @@ int main(void)
         STAGED(what_a_former_leader_refuses_stays_in_its_order),
         STAGED(old_clients_are_not_refused_an_offset),
         STAGED(a_restarted_replica_does_not_refuse_them_either),
+        STAGED(nor_does_a_leader_for_any_other_reason),
+        STAGED(cpp_and_node_get_the_offset_that_makes_them_ask_again),
         STAGED(a_restarted_survivor_of_the_only_group_can_be_read),
         STAGED(an_answer_to_a_former_leader_does_not_go_to_the_new_one),
         STAGED(a_client_that_came_while_no_leader_was_known_is_announced),

@@ -76,6 +76,16 @@ static void of_late_requests_only_a_send_gets_a_response(void **state)
     assert_int_equal(scene->harness->entry_count, entries);
 }
 
+static void a_late_offset_query_of_cpp_does_not_see_the_close(void **state)
+{
+    struct scene *scene = *state;
+    scene->client->from_cpp = true;
+    assert_true(advance(scene, WIND_DOWN_SERVE_MS));
+    harness_send(scene->client, REQUEST_QUERY_CONSUMER_OFFSET, 2, 0, NO_BODY, NULL);
+    const struct command response = expect_answer(scene->client, 2, RESPONSE_SUCCESS);
+    assert_int_equal(expect_field(&response, "offset"), -2);
+}
+
 static void a_late_send_of_go_keeps_its_retries(void **state)
 {
     struct scene *scene = *state;
@@ -141,6 +151,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_half_message_is_rejected_only_at_the_close),
         TEST(of_late_requests_only_a_send_gets_a_response),
+        TEST(a_late_offset_query_of_cpp_does_not_see_the_close),
         TEST(a_late_send_of_go_keeps_its_retries),
         TEST(a_client_that_knows_go_away_gets_that),
         TEST(go_away_needs_a_successor),
