@@ -227,6 +227,7 @@ void broker_apply(struct broker *broker, const struct replica_entry *entry, void
     machine_apply(broker->machine, entry->index, entry->position, entry->payload);
     count_grown(broker);
     timekeeper_on_applied(broker);
+    late_requests_compare_clocks(broker);
     broker->applying = NULL;
     if (batch != NULL) {
         traffic_note_puts(&broker->traffic, record_stored_count(broker) - stored, batch->opened_ms,

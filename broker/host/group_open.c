@@ -30,9 +30,21 @@ static void drop(void *context, void *proposal, enum status why)
     }
 }
 
+static bool is_handing_over(const struct group_host *host)
+{
+    struct replica_view view;
+    replica_host_glance(host->replica, &view);
+    return view.handover_term >= host->broker.state.term ||
+           clock_monotonic_ms(clock_system()) < host->membership.elections.intent_until_ms;
+}
+
 static void on_state(void *context, const struct replica_state *state)
 {
     struct group_host *host = context;
+    if (broker_leads(&host->broker) && state->term > host->broker.state.term &&
+        !is_handing_over(host)) {
+        late_requests_on_deposed(&host->broker);
+    }
     if (!host->lineage.fenced) {
         const struct replica_state shown = group_shown_state(host, *state);
         broker_on_state(&host->broker, &shown);

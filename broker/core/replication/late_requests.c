@@ -2,6 +2,9 @@
 
 #include "broker/core/broker.h"
 #include "broker/core/channel/request_table.h"
+#include "common/base/min_max.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/error_form.h"
 #include "common/remoting/extension.h"
 
 enum {
@@ -22,17 +25,20 @@ enum {
 
 /* Detects a freeze of this process from a gap in the loop's time, because a socket does not tell
  * how long its bytes have waited. Requests call this too, since after a freeze the loop may read
- * before it ticks. Returns the monotonic time. */
-static uint64_t notice_freeze(struct broker *broker)
+ * before it ticks. `paused`: there is another sign of one. Returns the monotonic time. */
+static uint64_t notice(struct broker *broker, bool paused)
 {
     struct late_requests *late = &broker->proposer.late;
     uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
-    if (late->seen_ms != 0 && now_ms - late->seen_ms >= FREEZE_MS) {
+    if (paused || (late->seen_ms != 0 && now_ms - late->seen_ms >= FREEZE_MS)) {
+        if (!paused || late->thawing_ticks == 0) { // One pause may give several signs.
+            late->frozen_ms = late->seen_ms;
+            late->known_index = late->in_touch_index;
+        }
         late->thawing_ticks = THAW_TICKS;
         late->spare_ticks = SPARE_TICKS;
-        late->frozen_ms = late->seen_ms;
         late->away_ms = now_ms;
-        late->known_index = late->in_touch_index;
+        late->paused_ms = paused ? now_ms : late->paused_ms;
     }
     late->seen_ms = now_ms;
     if (late->thawing_ticks > 0) {
@@ -41,10 +47,40 @@ static uint64_t notice_freeze(struct broker *broker)
     return now_ms;
 }
 
+static uint64_t notice_freeze(struct broker *broker)
+{
+    return notice(broker, false);
+}
+
+void late_requests_compare_clocks(struct broker *broker)
+{
+    struct late_requests *late = &broker->proposer.late;
+    uint64_t now_ms = clock_monotonic_ms(broker->ports->clock);
+    // The vote shows a pause at once, whereas the log's time doubts a step.
+    uint64_t group_ms = u64_max(broker->log_clock.reached_ms, broker_now_ms(broker));
+    // No drift doubles a clock's rate. What exceeds that adds up, since old reports come one by
+    // one.
+    uint64_t explained_ms = late->group_ms + (2 * (now_ms - late->compared_ms));
+    bool paused = late->compared_ms != 0 && group_ms >= explained_ms + FREEZE_MS;
+    late->group_ms = paused || late->compared_ms == 0 ? group_ms : u64_min(group_ms, explained_ms);
+    late->compared_ms = broker->log_clock.set ? now_ms : 0;
+    if (paused) {
+        notice(broker, true);
+    }
+}
+
+void late_requests_on_deposed(struct broker *broker)
+{
+    // The others elect a successor only after a timeout's silence, which a running clock shows.
+    notice(broker, clock_monotonic_ms(broker->ports->clock) <
+                       broker->proposer.late.in_touch_ms + broker->group->election_timeout_ms);
+}
+
 void late_requests_tick(struct broker *broker)
 {
     struct late_requests *late = &broker->proposer.late;
     uint64_t now_ms = notice_freeze(broker);
+    late_requests_compare_clocks(broker);
     // From version 1.45 on, libuv accepts one connection in each turn.
     if (late->thawing_ticks > 0 && late->accepting_turns > 0 && late->spare_ticks > 0) {
         late->spare_ticks--;
@@ -71,19 +107,28 @@ void late_requests_on_accepted(struct broker *broker)
     broker->proposer.late.accepting_turns = 2;
 }
 
+static bool is_one_way(const struct command *command)
+{
+    bool may_lack_flag =
+        command->code == REQUEST_UPDATE_CONSUMER_OFFSET || command->code == REQUEST_UNLOCK_BATCH_MQ;
+    return may_lack_flag ? commit_is_one_way(command) : command_is_oneway(command);
+}
+
 uint64_t late_request_arrival_ms(struct broker *broker, struct channel *channel,
                                  const struct command *command)
 {
     uint64_t now_ms = notice_freeze(broker);
     struct channel_input *input = &channel->input;
-    if (input->heard_ms < broker->proposer.late.away_ms && now_ms - input->heard_ms >= SILENCE_MS) {
+    const struct late_requests *late = &broker->proposer.late;
+    if ((late->paused_ms != 0 && input->heard_ms <= late->paused_ms) ||
+        (input->heard_ms < late->away_ms && now_ms - input->heard_ms >= SILENCE_MS)) {
         input->held_back_ms = now_ms + BURST_MS;
     }
     input->heard_ms = now_ms;
     // A follower judges its own clients. Suspecting more than one-way requests would fail a client
     // that was only idle.
     if (channel->member_id != 0 ? command_find(command, FIELD_LATE, &(struct slice){0})
-                                : now_ms < input->held_back_ms && command_is_oneway(command)) {
+                                : now_ms < input->held_back_ms && is_one_way(command)) {
         return LONG_AGO_MS;
     }
     return input->backlog_ms != 0 && now_ms - input->backlog_ms < BACKLOG_MAX_MS ? input->backlog_ms

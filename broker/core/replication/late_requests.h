@@ -3,8 +3,9 @@
  *
  * A request is late if it may have waited through a freeze of this process: in a socket, in the
  * queue of connections to accept, or in this replica. So is a one-way request that the network may
- * have held while this replica was cut off. The request table says which requests count all the
- * same. A born time shows nothing, because a slow clock gives an old one too. Loop thread only. */
+ * have held while this replica was cut off, or its host paused. The request table says which
+ * requests count all the same. A born time shows nothing, because a slow clock gives an old one
+ * too. Loop thread only. */
 #ifndef BROKER_CORE_REPLICATION_LATE_REQUESTS_H
 #define BROKER_CORE_REPLICATION_LATE_REQUESTS_H
 
@@ -28,12 +29,21 @@ struct late_requests {
     uint64_t in_touch_index;  /* and the applied index then. */
     uint64_t away_ms;         /* The last time that this replica was frozen, or cut off for long, */
     uint64_t known_index;     /* and the applied index before that absence. */
+    uint64_t paused_ms;       /* The last freeze that this host's clock did not show. */
+    uint64_t group_ms;        /* The latest time of the group that needs no pause to explain it, */
+    uint64_t compared_ms;     /* as of this time. */
     uint64_t held_through;    /* The batches up to this number have waited for a leader. */
 };
 
 void late_requests_tick(struct broker *broker);
 void late_requests_turn_end(struct broker *broker);
 void late_requests_on_accepted(struct broker *broker);
+
+/* The clock of a paused virtual machine may show no gap, so these two look for other signs. Call
+ * the first after each applied entry, and the second before a leader takes up a higher term that no
+ * handover explains. */
+void late_requests_compare_clocks(struct broker *broker);
+void late_requests_on_deposed(struct broker *broker);
 
 /* Call for each request as it is read. Returns the value for reply_to.arrived_ms. */
 uint64_t late_request_arrival_ms(struct broker *broker, struct channel *channel,

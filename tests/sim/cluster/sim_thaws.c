@@ -16,7 +16,7 @@
     "\",\"brokerName\":\"b\",\"queueId\":0}]}"
 
 enum {
-    ROUNDS = 3,
+    ROUNDS = 4,
     ADDRESS = STORY_CLIENT_ADDRESS + 100,
     STEP_US = 100 * SIM_MS,
     WATCH_US = 2 * SIM_SECOND, /* Well within the lock's lease. */
@@ -70,7 +70,7 @@ static void watch(unsigned id, int64_t offset, uint64_t until_us)
     }
 }
 
-static void play_round(int64_t offset)
+static void play_round(int64_t offset, bool clocks_stand)
 {
     unsigned frozen = (unsigned)sim_between(SIM_FAULT, 1, sim_node_count());
     unsigned other = (frozen % (unsigned)sim_node_count()) + 1;
@@ -81,9 +81,14 @@ static void play_round(int64_t offset)
     uint64_t thaw_us =
         sim_now_us() + sim_between(SIM_FAULT, UINT64_C(10) * SIM_SECOND, UINT64_C(20) * SIM_SECOND);
     sim_process_pause(sim_node_host(frozen - 1)->process, thaw_us);
+    if (clocks_stand) {
+        sim_host_stand(sim_node_host(frozen - 1), thaw_us);
+    }
+    // Such a follower relays an unlock before it has heard the others' clocks.
+    bool unlocks = !clocks_stand || broker_leads(sim_node_broker(frozen - 1, 0));
     for (size_t i = 0; i < 2; i++) {
         (void)call(clients[i], frozen, REQUEST_UPDATE_CONSUMER_OFFSET, MOVERS, offset);
-        (void)call(clients[i], frozen, REQUEST_UNLOCK_BATCH_MQ, MOVERS, 0);
+        (void)(unlocks && call(clients[i], frozen, REQUEST_UNLOCK_BATCH_MQ, MOVERS, 0));
     }
     (void)call(clients[1], frozen, REQUEST_UPDATE_CONSUMER_OFFSET, RISERS, offset);
     while (sim_now_us() + SIM_SECOND < thaw_us) {
@@ -103,7 +108,7 @@ static void client_main(void *unused)
 {
     (void)unused;
     for (int64_t round = 0; round < ROUNDS; round++) {
-        play_round(1 + (2 * round));
+        play_round(1 + (2 * round), round >= ROUNDS / 2);
     }
     sim_process_die(SIM_EXIT);
 }

@@ -199,7 +199,8 @@ uint64_t sim_host_used(const struct sim_host *host)
 uint64_t sim_host_monotonic_us(const struct sim_host *host)
 {
     const struct sim_clock *clock = &host->clock;
-    return clock->at_us + (sim_now_us() - clock->since_us) * clock->rate_ppm / 1000000;
+    uint64_t passed_us = sim_now_us() > clock->since_us ? sim_now_us() - clock->since_us : 0;
+    return clock->at_us + passed_us * clock->rate_ppm / 1000000;
 }
 
 uint64_t sim_host_when(const struct sim_host *host, uint64_t monotonic_us)
@@ -230,6 +231,12 @@ void sim_host_drift(struct sim_host *host, uint32_t rate_ppm)
     host->clock.at_us = sim_host_monotonic_us(host);
     host->clock.since_us = sim_now_us();
     host->clock.rate_ppm = rate_ppm;
+}
+
+void sim_host_stand(struct sim_host *host, uint64_t until_us)
+{
+    host->clock.at_us = sim_host_monotonic_us(host);
+    host->clock.since_us = until_us;
 }
 
 void sim_host_jump(struct sim_host *host, int64_t off_us)

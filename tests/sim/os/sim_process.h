@@ -130,6 +130,8 @@ uint64_t sim_host_wall_us(const struct sim_host *host);
  */
 uint64_t sim_host_when(const struct sim_host *host, uint64_t monotonic_us);
 void sim_host_drift(struct sim_host *host, uint32_t rate_ppm);
+/* Both clocks stand still until that time of the world, as those of a paused virtual machine. */
+void sim_host_stand(struct sim_host *host, uint64_t until_us);
 /* Let the wall clock be off by that, whatever it was before. */
 void sim_host_jump(struct sim_host *host, int64_t off_us);
 void sim_host_freeze(struct sim_host *host, bool frozen);

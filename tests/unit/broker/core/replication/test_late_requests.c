@@ -256,6 +256,78 @@ TEST(one_way_requests_that_the_network_held_during_a_partition_undo_nothing)
     assert_false(is_locked());
 }
 
+/* As a virtual machine is paused: its clocks stand still, and its kernel takes nothing. */
+static void pause_unnoticed(struct harness_replica *replica, uint64_t ms)
+{
+    harness->now_ms += ms;
+    replica->stood_ms += ms;
+}
+
+static void commit(struct harness_pipe *pipe, const char *offset, int32_t flag)
+{
+    harness_send(pipe, REQUEST_UPDATE_CONSUMER_OFFSET, 1, flag, NO_BODY, "consumerGroup", "G",
+                 "topic", "T", "queueId", "0", "commitOffset", offset, NULL);
+    harness_advance(harness, THAW_MS);
+}
+
+static int64_t stored_offset(void)
+{
+    int64_t offset = -1;
+    assert_true(machine_offset_find(leader->machine, slice_text("G"), slice_text("T"), 0, &offset));
+    return offset;
+}
+
+static void expect_only_a_fresh_rewind(int32_t flag)
+{
+    pause_unnoticed(follower, FROZEN_MS);
+    commit(at_leader, "1", 0);
+    harness_advance(harness, CUT_OFF_MS / 4); // TCP takes its time.
+    commit(at_follower, "0", flag);
+    assert_int_equal(stored_offset(), 1);
+    harness_advance(harness, 2 * THAW_MS);
+    commit(at_follower, "0", flag);
+    assert_int_equal(stored_offset(), 0);
+}
+
+TEST(a_commit_that_waited_out_a_pause_without_a_gap_in_the_clock_lowers_nothing)
+{
+    expect_only_a_fresh_rewind(COMMAND_FLAG_ONEWAY);
+}
+
+TEST(nor_does_one_of_go_which_sets_no_one_way_flag)
+{
+    at_follower->from_go = true;
+    expect_only_a_fresh_rewind(0);
+}
+
+TEST(the_clocks_of_the_others_show_a_pause_while_the_log_is_idle)
+{
+    pause_unnoticed(follower, FROZEN_MS);
+    harness_advance(harness, 2 * THAW_MS);
+    unlock(at_follower, COMMAND_FLAG_ONEWAY);
+    assert_true(is_locked());
+    assert_int_equal(lock(at_follower), STATUS_OK);
+}
+
+TEST(they_show_it_also_if_their_old_reports_come_in_small_steps)
+{
+    for (int step = 0; step < 10; step++) {
+        pause_unnoticed(follower, FROZEN_MS / 10);
+        harness_advance(harness, BROKER_TICK_MS);
+    }
+    harness_advance(harness, THAW_MS);
+    unlock(at_follower, COMMAND_FLAG_ONEWAY);
+    assert_true(is_locked());
+}
+
+TEST(a_step_of_one_clock_is_no_pause)
+{
+    harness->replicas[2].skew_ms = FROZEN_MS;
+    harness_advance(harness, BROKER_TICK_MS);
+    unlock(at_follower, COMMAND_FLAG_ONEWAY);
+    assert_false(is_locked());
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -275,6 +347,11 @@ int main(void)
         CASE(a_connection_is_late_until_its_backlog_is_read_but_not_for_ever),
         CASE(a_queue_of_connections_is_late_to_its_end_but_a_storm_is_not_for_ever),
         CASE(one_way_requests_that_the_network_held_during_a_partition_undo_nothing),
+        CASE(a_commit_that_waited_out_a_pause_without_a_gap_in_the_clock_lowers_nothing),
+        CASE(nor_does_one_of_go_which_sets_no_one_way_flag),
+        CASE(the_clocks_of_the_others_show_a_pause_while_the_log_is_idle),
+        CASE(they_show_it_also_if_their_old_reports_come_in_small_steps),
+        CASE(a_step_of_one_clock_is_no_pause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
