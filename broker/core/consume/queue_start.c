@@ -12,6 +12,8 @@
  * poll of the route and a rebalance. */
 enum { HEARD_OF_MS = 5 * 60 * 1000 };
 enum { STAMP_LEAD_MS = 2 * STAMP_WEAK };
+enum { SAMPLED_STARTS = 8 };     /* Each may cost reads of the index. */
+enum { START_LOGGED_MS = 5000 }; /* A queue may grow for so long between a start and its entry. */
 
 bool queue_is_young(struct broker *broker, const struct queue *queue)
 {
@@ -43,13 +45,54 @@ bool queue_follows_reader(struct broker *broker, struct slice group, const struc
             since_ms <= oldest_ms);
 }
 
+static enum status first_after(struct broker *broker, const struct queue *queue, uint64_t since_ms,
+                               int64_t *offset)
+{
+    // A reader's stamp is a little later than the time of its entry.
+    return machine_queue_find_time(broker->machine, queue,
+                                   since_ms - u64_min(since_ms, STAMP_LEAD_MS), false, offset);
+}
+
 enum status queue_first_since(struct broker *broker, struct slice group, const struct queue *queue,
                               int64_t *offset)
 {
-    // A reader's stamp is a little later than the time of its entry.
-    uint64_t since_ms = machine_reader_since_ms(broker->machine, group, queue->topic);
-    return machine_queue_find_time(broker->machine, queue,
-                                   since_ms - u64_min(since_ms, STAMP_LEAD_MS), false, offset);
+    return first_after(broker, queue, machine_reader_since_ms(broker->machine, group, queue->topic),
+                       offset);
+}
+
+/* Where the group's first pull in this queue began; 0 if that is no longer known. */
+static int64_t first_pulled(const struct trail *trail, int32_t queue_id)
+{
+    for (uint32_t i = 0; i < trail->gap_count; i++) {
+        const struct gap *gap = &trail->gaps[i];
+        if (gap->queue_id == queue_id) {
+            return gap->kind == GAP_BEFORE ? gap->to : 0;
+        }
+    }
+    return 0;
+}
+
+/* When the group began at the ends of the topic's queues. UINT64_MAX if it has passed over no
+ * message, or has chosen an older one. */
+static uint64_t began_at_ends_ms(struct broker *broker, const struct trail *trail,
+                                 const struct topic *topic)
+{
+    uint64_t began_ms = UINT64_MAX;
+    for (uint32_t i = 0, sampled = 0; i < trail->gap_count && sampled < SAMPLED_STARTS; i++) {
+        const struct gap *gap = &trail->gaps[i];
+        int64_t end = 0;
+        if (gap->kind != GAP_BEFORE || (uint32_t)gap->queue_id >= topic->queue_count) {
+            continue;
+        }
+        uint64_t asked_ms = gap->time_ms - u64_min(gap->time_ms, START_LOGGED_MS);
+        if (first_after(broker, &topic->queues[gap->queue_id], asked_ms, &end) != STATUS_OK ||
+            gap->to < end) {
+            return UINT64_MAX;
+        }
+        began_ms = u64_min(began_ms, gap->time_ms);
+        sampled++;
+    }
+    return began_ms;
 }
 
 enum status queue_first_owed(struct broker *broker, struct slice group, const struct queue *queue,
@@ -68,6 +111,10 @@ enum status queue_first_owed(struct broker *broker, struct slice group, const st
     if (subscription_start(row, queue->id) != NO_START) {
         return STATUS_OK;
     }
+    if (trail_reached(row, queue->id) >= 0) {
+        *offset = i64_max(first_pulled(&row->trail, queue->id), queue->offset_first);
+        return STATUS_OK;
+    }
     // Only a push consumer's heartbeat says truly where it wants to begin.
     const struct client_group *members = channels_group(&broker->channels, MEMBER_CONSUMER, group);
     bool pushes = members != NULL && members->consume_type == CONSUME_PASSIVELY;
@@ -76,6 +123,10 @@ enum status queue_first_owed(struct broker *broker, struct slice group, const st
     if (pushes && (members->consume_from == CONSUME_FROM_LAST ||
                    (members->consume_from == CONSUME_FROM_TIMESTAMP && !starting))) {
         return queue_first_since(broker, group, queue, offset);
+    }
+    uint64_t began_ms = pushes ? UINT64_MAX : began_at_ends_ms(broker, &row->trail, queue->topic);
+    if (began_ms != UINT64_MAX) {
+        return first_after(broker, queue, u64_min(began_ms, since_ms), offset);
     }
     return starting ? STATUS_NOT_FOUND : STATUS_OK;
 }

@@ -2,7 +2,11 @@
 #include "common/remoting/codes.h"
 #include "tests/support/broker_expect.h"
 
-enum { OLD_MS = 6 * 60 * 1000, SEGMENTS_PER_GIB = 1024 * 1024 * 1024 / SEGMENT_SIZE };
+enum {
+    OLD_MS = 6 * 60 * 1000,
+    PAUSE_MS = 10000,
+    SEGMENTS_PER_GIB = 1024 * 1024 * 1024 / SEGMENT_SIZE
+};
 
 static struct harness *harness;
 static struct harness_pipe *client;
@@ -30,12 +34,25 @@ static struct command query(const char *group, int32_t code)
     return expect_answer(client, 1, code);
 }
 
-static void a_group_skips_nothing_of_a_queue_that_began_while_it_was_away(void **state)
+static int set_up([[maybe_unused]] void **state)
 {
-    (void)state;
     harness = harness_new(1);
     harness_raise_level(harness);
     client = harness_connect(harness_leader(harness), 5000);
+    return 0;
+}
+
+static int tear_down([[maybe_unused]] void **state)
+{
+    harness_disconnect(client);
+    harness_free(harness);
+    return 0;
+}
+
+#define TEST(name) static void name([[maybe_unused]] void **state)
+
+TEST(a_group_skips_nothing_of_a_queue_that_began_while_it_was_away)
+{
     send_to("0");
     commit("away");
     send_to("1");
@@ -50,14 +67,109 @@ static void a_group_skips_nothing_of_a_queue_that_began_while_it_was_away(void *
     assert_int_equal(expect_field(&response, "offset"), 0);
     (void)query("later", RESPONSE_QUERY_NOT_FOUND); // Its client chooses where to begin.
     (void)query("new", RESPONSE_QUERY_NOT_FOUND);
-    harness_disconnect(client);
-    harness_free(harness);
 }
+
+/* Gives the queues 0 and 1 two messages each, which are too far apart for a young queue. */
+static void send_old_messages(void)
+{
+    send_to("0");
+    send_to("1");
+    for (int i = 0; i <= SEGMENTS_PER_GIB; i++) {
+        harness_next_segment(harness);
+        send_to("2");
+    }
+    send_to("0");
+    send_to("1");
+    harness_advance(harness, OLD_MS);
+}
+
+static void pull(const char *queue, const char *offset)
+{
+    harness_send(client, REQUEST_PULL_MESSAGE, 1, 0, NO_BODY, "consumerGroup", "job", "topic", "T",
+                 "queueId", queue, "queueOffset", offset, "maxMsgNums", "32", "sysFlag", "20",
+                 "subscription", "*", "commitOffset", "0", NULL);
+    harness_advance(harness, PAUSE_MS);
+    assert_true(harness_receive(client, &(struct command){0}));
+}
+
+/* Queue 1 gets a message that the job does not finish, and one after its only commit. */
+static void end_first_run(void)
+{
+    send_to("1");
+    harness_advance(harness, PAUSE_MS);
+    send_to("0");
+    commit("job");
+    send_to("1");
+}
+
+static void expect_start_soon_and_later(int64_t offset)
+{
+    for (int run = 0; run < 2; run++) {
+        const struct command response = query("job", RESPONSE_SUCCESS);
+        assert_int_equal(expect_field(&response, "offset"), offset);
+        harness_advance(harness, OLD_MS);
+    }
+}
+
+TEST(a_job_that_began_at_the_end_gets_all_the_new_and_none_of_the_old)
+{
+    send_old_messages();
+    pull("0", "2");
+    pull("1", "2");
+    end_first_run();
+    expect_start_soon_and_later(2);
+}
+
+/* A lite pull consumer has 20 threads, and each long poll holds one. */
+TEST(so_it_does_in_a_queue_that_it_did_not_get_to)
+{
+    send_old_messages();
+    pull("0", "2");
+    end_first_run();
+    expect_start_soon_and_later(2);
+}
+
+TEST(a_later_pull_that_was_not_committed_skips_nothing)
+{
+    send_old_messages();
+    pull("1", "2");
+    send_to("1");
+    send_to("1");
+    pull("1", "4"); // As after it has fetched them at another node.
+    end_first_run();
+    expect_start_soon_and_later(2);
+}
+
+TEST(a_job_that_began_at_the_first_message_gets_the_old_ones)
+{
+    send_old_messages();
+    pull("0", "2");
+    pull("1", "0");
+    end_first_run();
+    expect_start_soon_and_later(0);
+}
+
+TEST(a_job_that_began_among_old_messages_skips_none_in_another_queue)
+{
+    send_old_messages();
+    pull("0", "1");
+    end_first_run();
+    (void)query("job", RESPONSE_QUERY_NOT_FOUND);
+    harness_advance(harness, OLD_MS);
+    expect_start_soon_and_later(0);
+}
+
+#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_group_skips_nothing_of_a_queue_that_began_while_it_was_away),
+        CASE(a_group_skips_nothing_of_a_queue_that_began_while_it_was_away),
+        CASE(a_job_that_began_at_the_end_gets_all_the_new_and_none_of_the_old),
+        CASE(so_it_does_in_a_queue_that_it_did_not_get_to),
+        CASE(a_later_pull_that_was_not_committed_skips_nothing),
+        CASE(a_job_that_began_at_the_first_message_gets_the_old_ones),
+        CASE(a_job_that_began_among_old_messages_skips_none_in_another_queue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,7 +20,8 @@ final class LitePulls implements Agent.Part {
 
     @Override
     public void register(Map<String, Agent.Command> commands) {
-        commands.put("lite", words -> subscribe(words[1], words[2], words[3]));
+        commands.put("lite", words -> subscribe(configured(words[1], words[2]), words));
+        commands.put("litelatest", words -> subscribe(fromLatest(words[1], words[2]), words));
         commands.put("liteassign", words -> assign(words[1], words[2], words[3], words[4]));
         commands.put("litepoll", words -> poll(words[1], Long.parseLong(words[2])));
         commands.put("litecommit", words -> commit(words[1]));
@@ -63,12 +64,17 @@ final class LitePulls implements Agent.Part {
         return consumer;
     }
 
-    private String subscribe(String name, String group, String topic) throws Exception {
+    private DefaultLitePullConsumer fromLatest(String name, String group) {
         DefaultLitePullConsumer consumer = configured(name, group);
-        consumer.subscribe(topic, "*");
+        consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_LAST_OFFSET);
+        return consumer;
+    }
+
+    private String subscribe(DefaultLitePullConsumer consumer, String[] words) throws Exception {
+        consumer.subscribe(words[3], "*");
         consumer.start();
-        consumers.put(name, consumer);
-        return name;
+        consumers.put(words[1], consumer);
+        return words[1];
     }
 
     private String assign(String name, String group, String topic, String queues)
