@@ -27,8 +27,6 @@ enum { POP_KIND_REPLAYED = '3' };
 /* In a pop of a retry topic: the topic whose messages the consumer wants. With
  * POP_FIELD_UNDELIVERED: the topic that the message belongs to. */
 #define POP_FIELD_ORIGIN "originTopic"
-/* From the gateway: `order` is the consumer group's setting, and not the client's choice. */
-#define POP_FIELD_GROUP_ORDER "raftmqGroupOrder"
 
 /* In CHANGE_MESSAGE_INVISIBLETIME: no consumer has seen the message. From feature level 3 it is
  * then visible at once, and the delivery is no attempt. Below that, invisibleTime applies. */

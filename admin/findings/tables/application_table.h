@@ -23,10 +23,6 @@
       "in group {group}, {orderly} locks queues of {topics} to consume in order, but {clients} "   \
       "reads without a lock",                                                                      \
       "Use the same kind of listener in all consumers of the group.")                              \
-    X(FIFO_UNORDERED, "fifo-unordered", WARNING, "application",                                    \
-      "gRPC consumers of group {group} read the FIFO topic {topics}, but the group is not "        \
-      "orderly, so messages with the same key can overtake each other[; clients: {clients}]",      \
-      "Run `raftmq group create {group} --orderly`, and then restart its push consumers.")         \
     X(CONSUMERS_CHURN, "consumers-churn", WARNING, "application",                                  \
       "consumers have recently joined group {group} {count} times[, and {crashes} in a row soon"   \
       " disconnected without shutting down][; clients: {clients}]",                                \

@@ -4,7 +4,6 @@
  * are in RocketMQ's order. Source: PopMessageProcessor, PeekMessageProcessor,
  * NotificationProcessor, PollingInfoProcessor and the request headers named like the codes. */
 #include "broker/core/broker.h"
-#include "broker/core/channel/client_mishaps.h"
 #include "broker/core/consume/consume_service.h"
 #include "broker/core/consume/pop_look.h"
 #include "broker/core/consume/pop_watch.h"
@@ -191,26 +190,6 @@ static void choose_rank(struct broker *broker, const struct command *command, st
                                        group_priority_factor(group->config.attributes);
 }
 
-/* A gRPC consumer cannot ask for order, so nothing tells it that its group lacks the setting. */
-static void note_lost_order(struct broker *broker, const struct request *request,
-                            const struct pop_header *header)
-{
-    if (header->order ||
-        !command_find(request->command, POP_FIELD_GROUP_ORDER, &(struct slice){0})) {
-        return;
-    }
-    const struct topic *topic = machine_topic_find(broker->machine, header->topic);
-    if (topic != NULL &&
-        (topic->order || topic_attributes_have(buf_slice(&topic->attributes), TOPIC_TYPE_FIFO))) {
-        client_mishap(broker, request->channel,
-                      (struct mishap_event){.kind = OBSERVED_FIFO_UNORDERED,
-                                            .key = "group",
-                                            .name = header->group,
-                                            .detail_key = "topics",
-                                            .detail = header->topic});
-    }
-}
-
 /* The request is well: serve it, now or later. */
 static enum status serve(struct broker *broker, struct request *request, enum pop_purpose purpose,
                          const struct pop_header *header)
@@ -250,7 +229,6 @@ static enum status serve(struct broker *broker, struct request *request, enum po
     }
     pop.deadline_ms = wait_deadline_ms(broker, request, header->poll_ms);
     choose_rank(broker, request->command, &pop);
-    note_lost_order(broker, request, header);
     if (purpose != POP_TO_SHOW) {
         serving_note(broker, header->group, header->topic);
     }

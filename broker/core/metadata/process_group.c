@@ -69,6 +69,10 @@ enum status group_config_check(struct broker *broker, struct request *request,
         trouble =
             "offsets.elsewhere and dead.letter.handler need feature level 8; upgrade all nodes";
     }
+    if (trouble == NULL && !machine_has(broker->machine, CAPABILITY_FIFO_TOPICS) &&
+        group_attribute(text, GROUP_IGNORE_ORDER).size > 0) {
+        trouble = "ignore.order needs feature level 9; upgrade all nodes";
+    }
     buf_close(&changes);
     if (trouble == NULL && config->attribute_count > 0 &&
         machine_feature_level(broker->machine) < FEATURE_LEVEL_3) {

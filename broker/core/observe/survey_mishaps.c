@@ -18,10 +18,6 @@ static bool is_shown(const struct survey *survey, const struct mishap_event *eve
 
 static bool is_reported(const struct broker *broker, const struct mishap *mishap)
 {
-    if (mishap->event.kind == OBSERVED_FIFO_UNORDERED) {
-        const struct group *group = machine_group_find(broker->machine, mishap->event.name);
-        return group != NULL && !group->config.consume_orderly;
-    }
     if (mishap->event.kind == OBSERVED_CONSUMERS_CHURN ||
         mishap->event.kind == OBSERVED_CONSUMERS_CRASH) {
         return churn_is_excessive(mishap);

@@ -199,7 +199,6 @@ static void draft_source(const struct call *call, int32_t code, struct draft *dr
     draft_text(draft, "expType", proto_filter_type(request->filter_expression));
     draft_text(draft, "exp", proto_filter_text(request->filter_expression));
     draft_flag(draft, "order", receiving->fifo);
-    draft_flag(draft, POP_FIELD_GROUP_ORDER, true);
 }
 
 /* Returns true if a round by priority should pop the retry topic at `target`. Replayed messages
@@ -227,6 +226,11 @@ static void pop(struct call *call, struct target *target)
     struct draft draft;
     draft_source(call, REQUEST_POP_MESSAGE, &draft);
     int64_t limit = source->batch_limit > 0 ? source->batch_limit : RECEIVE_BATCH_MAX;
+    // Only an orderly group is known to work through a batch in order. An SDK learns that at its
+    // start and for all its topics, so it cannot be told for one.
+    if (receiving->fifo && !call->session->group.fifo) {
+        limit = 1;
+    }
     draft_number(&draft, "maxMsgNums", i64_min(request->batch_size, limit));
     draft_number(&draft, "invisibleTime", receiving->invisible_ms);
     draft_number(&draft, "pollTime", 0);
@@ -384,12 +388,15 @@ static void ask_for_ranks(struct call *call, const struct topic_view *view)
 
 static void rank_groups(struct call *call)
 {
+    const Pb__ReceiveMessageRequest *request = call->request;
     struct receiving *receiving = call->work;
     const struct topic_view *view =
         topics_require(call, receiving->topic, TOPIC_CACHED, rank_groups);
     if (view == NULL) {
         return;
     }
+    // The topic may have been created or marked while this call waited.
+    receiving->fifo = consumer_group_keeps_order(call, request->message_queue->topic);
     if (receiving->fifo || !topic_is_ranked(view)) {
         receiving->ranked = false;
         pop_next(call);
@@ -454,7 +461,7 @@ static void on_group_loaded(struct call *call)
     struct slice filter = proto_filter_text(request->filter_expression);
     receiving->loaded = true;
     receiving->lite = call->session->group.lite_topic.size > 0;
-    receiving->fifo = call->session->group.fifo && !receiving->lite;
+    receiving->fifo = consumer_group_keeps_order(call, request->message_queue->topic);
     if (receiving->lite && filter.size > 0 && !slice_equals_text(filter, "*")) {
         CALL_FAIL(call, ILLEGAL_FILTER_EXPRESSION, "a consumer of lite topics has no filter");
         return;
@@ -518,7 +525,7 @@ static struct receiving *receiving_new(struct call *call)
     *receiving = (struct receiving){
         .group = proto_name(request->group),
         .topic = proto_name(request->message_queue->topic),
-        .fifo = call->session->group.fifo,
+        .fifo = consumer_group_keeps_order(call, request->message_queue->topic),
         .attempt_id = (int64_t)(attempt & INT64_MAX),
         .invisible_ms =
             request->auto_renew ? LEASE_INVISIBLE_MS : proto_ms(request->invisible_duration),

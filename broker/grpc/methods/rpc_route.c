@@ -172,13 +172,13 @@ void rpc_query_route(struct call *call)
 
 static void load_group(struct call *call);
 
-/* Every consumer gets the same assignment: each queue for a FIFO consumer group, and otherwise each
+/* Every consumer gets the same assignment: each queue if it receives in order, and otherwise each
  * broker group. */
 static void reply_assignment(struct call *call)
 {
     const Pb__QueryAssignmentRequest *request = call->request;
     const struct catalog *catalog = &call->gateway->catalog;
-    bool fifo = call->session->group.fifo && call->session->group.lite_topic.size == 0;
+    bool fifo = consumer_group_keeps_order(call, request->topic);
     struct topic_view *view =
         topics_require(call, proto_name(request->topic), TOPIC_CACHED, load_group);
     size_t count = view == NULL ? 0 : require_queues(call, view);

@@ -47,6 +47,7 @@ static void take_attributes(struct cached_group *group, const struct group_confi
     struct buf text = {0};
     (void)group_attributes_parse(config->attributes, config->attribute_count, &text);
     group->priority_factor = group_priority_factor(buf_slice(&text));
+    group->ignores_order = group_ignores_order(buf_slice(&text));
     group->lite_quota = group_lite_quota(buf_slice(&text));
     (void)name_set(&group->lite_topic, group_attribute(buf_slice(&text), GROUP_LITE_TOPIC));
     buf_close(&text);
@@ -226,4 +227,12 @@ void consumer_group_load_subscribed(struct call *call, const Pb__Subscription *s
         }
     }
     begin(call);
+}
+
+bool consumer_group_keeps_order(const struct call *call, const Pb__Resource *topic)
+{
+    const struct cached_group *group = &call->session->group;
+    return group->lite_topic.size == 0 &&
+           (group->fifo ||
+            (!group->ignores_order && topics_is_ordered(call->gateway, proto_name(topic))));
 }

@@ -17,4 +17,7 @@ void consumer_group_load(struct call *call, const Pb__Resource *group, const Pb_
 void consumer_group_load_subscribed(struct call *call, const Pb__Subscription *subscription,
                                     call_step *then);
 
+/* Whether the session's consumer group receives each queue of this topic in order. */
+bool consumer_group_keeps_order(const struct call *call, const Pb__Resource *topic);
+
 #endif

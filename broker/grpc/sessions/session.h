@@ -11,7 +11,8 @@
 
 struct cached_group {
     struct name name;
-    bool fifo;
+    bool fifo; /* It is marked as orderly, so its consumers work through a batch in order. */
+    bool ignores_order;
     int32_t retries_max;
     int32_t priority_factor;
     /* The topic that a lite consumer group is bound to; empty for an ordinary group. */

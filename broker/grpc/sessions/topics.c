@@ -71,6 +71,7 @@ static void on_config(void *context, enum status status, const struct command *r
             .configured = usable(i32_max(config.read_queues, config.write_queues), 1),
             .type = type_of(&config, &body.arena),
         };
+        shard->ordered = config.order || shard->type == PB__MESSAGE_TYPE__FIFO;
         body_close(&body);
     } else {
         target_avoid(query->target);
@@ -223,6 +224,17 @@ struct topic_view *topics_require_since(struct call *call, struct slice name, en
                   view->name.text, unknown == NULL ? "a broker group" : unknown->name.text);
     }
     return NULL;
+}
+
+bool topics_is_ordered(const struct gateway *gateway, struct slice name)
+{
+    struct map_node *node = map_find(&gateway->topics, name);
+    bool ordered = false;
+    for (size_t i = 0; node != NULL && i < gateway->catalog.count; i++) {
+        const struct topic_view *view = CONTAINER_OF(node, struct topic_view, node);
+        ordered |= view->shards[gateway->catalog.groups[i]->index].ordered;
+    }
+    return ordered;
 }
 
 void topics_note_absent(struct gateway *gateway, struct slice name, const struct target *target)

@@ -23,6 +23,7 @@ struct shard {
     int32_t configured; /* The number of queues, regardless of the topic's permission. */
     /* The message type that the topic accepts; UNSPECIFIED if the topic has no type. */
     Pb__MessageType type;
+    bool ordered; /* Or FIFO. */
 };
 
 struct topic_view {
@@ -66,6 +67,9 @@ struct topic_view *topics_require(struct call *call, struct slice name, enum top
 /* Like topics_require(), but the broker groups must have been asked at `since_ms` or later. */
 struct topic_view *topics_require_since(struct call *call, struct slice name, enum topic_need need,
                                         uint64_t since_ms, call_step *again);
+
+/* Whether the cache has the topic as ordered or FIFO in any broker group. */
+bool topics_is_ordered(const struct gateway *gateway, struct slice name);
 
 /* Records that `target` has responded that it lacks the topic. */
 void topics_note_absent(struct gateway *gateway, struct slice name, const struct target *target);

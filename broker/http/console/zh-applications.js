@@ -14,9 +14,6 @@ export const APPLICATION_FINDINGS = {
   "ordering-differs": [
     "消费者组 {group} 中，{orderly} 锁定 {topics} 的队列以顺序消费，而 {clients} 未加锁就读取",
     "让该组的所有消费者使用同一种监听器。"],
-  "fifo-unordered": [
-    "消费者组 {group} 的 gRPC 消费者在读取 FIFO 主题 {topics}，但该组未设为顺序消费，同一消息组的消息可能乱序[；客户端：{clients}]",
-    "运行 `raftmq group create {group} --orderly`，然后重启该组的 Push 消费者。"],
   "consumers-churn": [
     "消费者近期加入消费者组 {group} 达 {count} 次[，其中连续 {crashes} 次未正常关闭便很快断开][；客户端：{clients}]",
     "检查应用是否反复崩溃重启，或是否为每个任务新建消费者。"],

@@ -56,6 +56,7 @@ static const struct {
      "lite.sub.reset.offset.unsubscribe is true or false"},
     {GROUP_OFFSETS_ELSEWHERE, is_boolean, "offsets.elsewhere is true or false"},
     {GROUP_LETTER_HANDLER, group_name_valid, "dead.letter.handler is the name of a consumer group"},
+    {GROUP_IGNORE_ORDER, is_boolean, "ignore.order is true or false"},
     {"lite.sub.wildcard", is_never,
      "lite.sub.wildcard is not supported; an ordinary consumer of the parent topic gets all its "
      "messages"},
@@ -77,9 +78,8 @@ const char *group_attributes_parse(const struct text_pair *pairs, size_t count, 
         }
         if (at == KNOWN_COUNT) {
             return "the attributes of a consumer group are priority.factor, offsets.elsewhere, "
-                   "dead.letter.handler, lite.bind.topic, lite.sub.model, lite.sub.client.quota "
-                   "and "
-                   "lite.sub.reset.offset.exclusive or .unsubscribe";
+                   "dead.letter.handler, ignore.order, lite.bind.topic, lite.sub.model, "
+                   "lite.sub.client.quota and lite.sub.reset.offset.exclusive or .unsubscribe";
         }
         if (seen[at]) {
             return "an attribute is named twice";

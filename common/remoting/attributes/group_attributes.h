@@ -14,6 +14,7 @@
 #define GROUP_LITE_RESET_UNSUBSCRIBED "lite.sub.reset.offset.unsubscribe"
 #define GROUP_OFFSETS_ELSEWHERE "offsets.elsewhere"
 #define GROUP_LETTER_HANDLER "dead.letter.handler"
+#define GROUP_IGNORE_ORDER "ignore.order"
 
 enum { GROUP_ATTRIBUTES_MAX = 1024 /* The most bytes of the stored text, and of changes. */ };
 
@@ -57,6 +58,11 @@ static inline bool group_lite_exclusive(struct slice kept)
 static inline bool group_keeps_offsets_elsewhere(struct slice kept)
 {
     return slice_equals_text(group_attribute(kept, GROUP_OFFSETS_ELSEWHERE), "true");
+}
+
+static inline bool group_ignores_order(struct slice kept)
+{
+    return slice_equals_text(group_attribute(kept, GROUP_IGNORE_ORDER), "true");
 }
 
 #endif

@@ -19,7 +19,6 @@
     X(SUBSCRIPTIONS_DIFFER, "subscriptions-differ")                                                \
     X(CONSUME_MODES_DIFFER, "consume-modes-differ")                                                \
     X(ORDERING_DIFFERS, "ordering-differs")                                                        \
-    X(FIFO_UNORDERED, "fifo-unordered")                                                            \
     X(CONSUMERS_CHURN, "consumers-churn")                                                          \
     X(CONSUMERS_OFFLINE, "consumers-offline")                                                      \
     X(QUEUE_UNCONSUMED, "queue-unconsumed")                                                        \

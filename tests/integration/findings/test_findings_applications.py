@@ -564,7 +564,7 @@ class ApplicationFindings(unittest.TestCase):
         self.assertEqual(len(codes), table.count('"application"') + 1)  # next-start-fails
         # The first two need a gRPC client, and are in interop/findings. The others are in
         # retention/test_subscriptions.py and test_rejections.py.
-        elsewhere = {"fifo-unordered", "commits-missing", "subscription-unserved",
+        elsewhere = {"commits-missing", "subscription-unserved",
                      "subscriptions-abandoned", "findings-omitted", "requests-rejected",
                      "next-start-fails"}
         self.assertEqual(codes - elsewhere, {code for code, *_ in MISTAKES.values()})

@@ -108,6 +108,76 @@ static void removed_queues_are_received_until_they_are_drained(void **state)
     assert_int_equal(drain(client_connect(), "G", "T"), 5);
 }
 
+#define FIFO "\"message.type\":\"FIFO\""
+
+static void a_group_that_creates_itself_keeps_order_in_fifo_topics_only(void **state)
+{
+    (void)state;
+    put_typed_topic("T", 1, FIFO);
+    put_topic("U", 1);
+    assert_true(is_in_order(0, "T"));
+    assert_false(is_in_order(0, "U"));
+}
+
+static void a_group_can_opt_out(void **state)
+{
+    (void)state;
+    put_typed_topic("T", 1, FIFO);
+    put_attributed_group("G", 3, "ignore.order=true");
+    assert_false(is_in_order(0, "T"));
+}
+
+/* As after an upgrade from release 0.8. */
+static void nothing_overtakes_what_a_group_received_without_order(void **state)
+{
+    (void)state;
+    put_typed_topic("T", 1, FIFO);
+    put_attributed_group("G", 3, "ignore.order=true");
+    store_some(0, "T", 0, 2);
+    const struct batch_received first = receive(client, "G", "T", 1);
+    put_attributed_group("G", 3, "ignore.order=false");
+    world_advance(INVISIBLE_MS - 2000); // The gateway has loaded the group again.
+    assert_int_equal(receive(client, "G", "T", 1).count, 0);
+    assert_int_equal(ack(client, "G", first.messages[0]), PB__CODE__OK);
+    store_some(0, "T", 0, 2);
+    assert_int_equal(receive(client, "G", "T", BATCH_MAX).count, 1);
+}
+
+static struct batch_received push_from(int32_t queue_id)
+{
+    Pb__ReceiveMessageRequest *request = receive_request("G", "T", BATCH_MAX);
+    request->auto_renew = true;
+    request->message_queue->id = queue_id;
+    request->message_queue->broker = PROTO_NEW(&world.arena, broker);
+    request->message_queue->broker->name = proto_bytes(slice_text("broker-a"));
+    return receive_with(client, request);
+}
+
+/* Its SDK would hand the messages of a batch to several threads. */
+static void a_push_consumer_that_is_not_orderly_gets_one_message_of_a_queue_at_a_time(void **state)
+{
+    (void)state;
+    put_typed_topic("T", 2, FIFO);
+    store_some(0, "T", 0, 3);
+    store_some(0, "T", 1, 3);
+    const struct batch_received first = push_from(0);
+    assert_int_equal(first.count, 1);
+    assert_int_equal(push_from(0).count, 0);
+    assert_int_equal(push_from(-1).count, 1); // By an assignment of the whole broker group.
+    assert_int_equal(push_from(-1).count, 0);
+    assert_int_equal(ack(client, "G", first.messages[0]), PB__CODE__OK);
+    assert_int_equal(push_from(0).messages[0]->system_properties->queue_offset, 1);
+}
+
+static void an_orderly_one_gets_batches(void **state)
+{
+    (void)state;
+    put_typed_topic("T", 1, FIFO);
+    put_consumer_group("G", 3, true);
+    store_some(0, "T", 0, 3);
+    assert_int_equal(push_from(0).count, 3);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
@@ -118,6 +188,11 @@ int main(void)
         TEST(each_topic_of_a_client_follows_its_own_holders),
         TEST(settings_come_from_the_holders_of_the_subscribed_topics),
         TEST(removed_queues_are_received_until_they_are_drained),
+        TEST(a_group_that_creates_itself_keeps_order_in_fifo_topics_only),
+        TEST(a_group_can_opt_out),
+        TEST(nothing_overtakes_what_a_group_received_without_order),
+        TEST(a_push_consumer_that_is_not_orderly_gets_one_message_of_a_queue_at_a_time),
+        TEST(an_orderly_one_gets_batches),
     };
     return cmocka_run_group_tests_name("consumer_group", tests, NULL, NULL);
 }
