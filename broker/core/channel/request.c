@@ -65,7 +65,7 @@ void broker_reply(struct broker *broker, const struct reply_to *to, struct comma
     if (response->code != RESPONSE_SUCCESS) {
         request_count_rejection(broker, to, response);
     }
-    if (to->oneway || !error_form_apply((enum error_form)to->error_form, response)) {
+    if (to->oneway) {
         return;
     }
     struct channel *channel = channels_find(&broker->channels, to->channel_id);
@@ -84,7 +84,9 @@ void broker_reply(struct broker *broker, const struct reply_to *to, struct comma
         broker_reply_status(broker, to, STATUS_OVERLOADED, NULL);
         return;
     }
-    command_encode(response, out);
+    if (error_form_apply((enum error_form)to->error_form, response)) {
+        command_encode(response, out);
+    }
     if (!handover_on_response(channel, to)) {
         channel_flush(&broker->channels, channel);
     }

@@ -110,6 +110,16 @@ static void an_older_client_is_closed_with_its_last_response(void **state)
     assert_false(scene->admin->closed);
 }
 
+static void a_withheld_error_does_not_hold_up_the_close(void **state)
+{
+    struct scene *scene = *state;
+    scene->client->from_go = true;
+    drain(scene, "true", HANDOVER_DELAY_MS);
+    harness_send(scene->client, REQUEST_CONSUMER_SEND_MSG_BACK, 1, 0, NO_BODY, NULL);
+    expect_stored(scene, scene->client, 2);
+    assert_true(scene->client->closed);
+}
+
 static void no_pull_is_left_without_a_response(void **state)
 {
     struct scene *scene = *state;
@@ -190,6 +200,7 @@ int main(void)
         TEST(a_client_that_knows_go_away_gets_it_once),
         TEST(a_client_that_comes_back_is_served_and_told_later),
         TEST(an_older_client_is_closed_with_its_last_response),
+        TEST(a_withheld_error_does_not_hold_up_the_close),
         TEST(no_pull_is_left_without_a_response),
         TEST(a_pull_gets_go_away_unless_it_may_be_from_libraftmq),
         TEST(an_external_address_leaves_time_for_the_route),
