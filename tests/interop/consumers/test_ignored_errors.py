@@ -1,4 +1,4 @@
-"""Stock clients that take an error for a result lose nothing while a broker group has no majority."""
+"""Stock clients that take an error for a result lose nothing in an outage."""
 
 from pathlib import Path
 

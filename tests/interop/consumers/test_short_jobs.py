@@ -1,4 +1,4 @@
-"""A lite pull job that began at the latest offset goes on there, also where it committed nothing."""
+"""A lite pull job that began at the latest offset goes on there in every queue."""
 
 import pytest
 

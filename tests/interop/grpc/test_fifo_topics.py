@@ -17,7 +17,8 @@ def send(cluster, topic, queue, *bodies):
                         body.encode())
 
 
-@pytest.mark.parametrize("name", [pytest.param("python", marks=pytest.mark.ci), "java", "go", "node"])
+@pytest.mark.parametrize("name",
+                         [pytest.param("python", marks=pytest.mark.ci), "java", "go", "node"])
 def test_nothing_overtakes_a_failing_message_until_the_group_opts_out(start_cluster, name):
     require(name)
     cluster = start_cluster(secured=True, grpc=True)

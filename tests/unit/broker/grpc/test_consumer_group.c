@@ -1,5 +1,7 @@
 /* The gateway takes a consumer group's settings from the broker groups that hold its topic. */
 #include "broker/machine/state/feature.h"
+#include "common/remoting/codes.h"
+#include "common/remoting/response_status.h"
 #include "tests/unit/broker/grpc/actions.h"
 
 static struct client *client;
@@ -127,6 +129,20 @@ static void a_group_can_opt_out(void **state)
     assert_false(is_in_order(0, "T"));
 }
 
+/* A node of an older release could not read the attribute. */
+static void opting_out_needs_its_feature_level(void **state)
+{
+    (void)state;
+    struct harness_pipe *admin = harness_connect(harness_leader(world.groups[0]), 5000);
+    harness_send(admin, REQUEST_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, 1, 0,
+                 slice_text("{\"groupName\":\"G\",\"attributes\":{\"+ignore.order\":\"true\"}}"),
+                 NULL);
+    struct command response;
+    assert_true(harness_receive(admin, &response));
+    assert_int_equal(response_status(&response), STATUS_INVALID_ARGUMENT);
+    harness_disconnect(admin);
+}
+
 /* As after an upgrade from release 0.8. */
 static void nothing_overtakes_what_a_group_received_without_order(void **state)
 {
@@ -190,6 +206,7 @@ int main(void)
         TEST(removed_queues_are_received_until_they_are_drained),
         TEST(a_group_that_creates_itself_keeps_order_in_fifo_topics_only),
         TEST(a_group_can_opt_out),
+        TEST(opting_out_needs_its_feature_level),
         TEST(nothing_overtakes_what_a_group_received_without_order),
         TEST(a_push_consumer_that_is_not_orderly_gets_one_message_of_a_queue_at_a_time),
         TEST(an_orderly_one_gets_batches),
