@@ -187,6 +187,13 @@ groups:
         annotations:
           summary: "A transaction in {{ $labels.node_id }} is undecided after 5 minutes. The console shows why."
 
+      - alert: RaftmqTransactionOverdue
+        expr: max by (cluster, node_id) (raftmq_transaction_oldest_in_doubt_age_seconds) > 1800
+        for: 1m
+        labels: {severity: critical, finding: transactions-undecided}
+        annotations:
+          summary: "A transaction in {{ $labels.node_id }} is undecided after 30 minutes. The console shows why."
+
       - alert: RaftmqTransactionsExpired
         expr: max by (cluster, node_id) (raftmq_transactions_awaiting_operator or raftmq_transactions_expired) > 0
         for: 1m

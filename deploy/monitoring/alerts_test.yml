@@ -597,3 +597,16 @@ tests:
           - exp_labels: {severity: critical, finding: topic-stopped, cluster: "c", topic: "Pay", consumer_group: "billing"}
             exp_annotations:
               summary: "Sends to Pay are rejected, because the backlog of billing fills the disks. Add space, let it catch up, or give it up with raftmq group unsubscribe billing Pay."
+
+  - interval: 1m
+    input_series:
+      - series: 'raftmq_transaction_oldest_in_doubt_age_seconds{cluster="c",node_id="broker-a",member="1"}'
+        values: 0+60x40
+    alert_rule_test:
+      - {alertname: RaftmqTransactionOverdue, eval_time: 31m, exp_alerts: []}
+      - alertname: RaftmqTransactionOverdue
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: {severity: critical, finding: transactions-undecided, cluster: "c", node_id: "broker-a"}
+            exp_annotations:
+              summary: "A transaction in broker-a is undecided after 30 minutes. The console shows why."
