@@ -92,13 +92,10 @@
     X(SPARING, 7, "Retention can spare [unfinished work](unfinished.md), and records its loss")   \
     X(GUARD_ENDS, 8, "All replicas learn that a reset [needs no guard](offsets.md#after-a-reset)") \
     X(SUBSCRIPTIONS, 8, "[Subscriptions](subscriptions.md) are state, and lapse when unserved")    \
-    X(OWED_STAYS, 9, "A full disk deletes no [unfinished work](unfinished.md)")                    \
-    X(LASTING_CHECKS, 9, "Check-backs slow down, and go on until the age limit")                   \
-    X(SINGLE_REMEDIES, 9, "Overlapping remedies deliver a message once")                           \
-    X(SYSTEM_NAMES, 9, "A message in a system topic bears that topic's name")                      \
-    X(FIFO_TOPICS, 9, "A FIFO topic is received in order")                                         \
-    X(KNOWN_STARTS, 9, "A subscription's start is known in every queue")                           \
-    X(TOPIC_HOLDERS, 9, "Nameservers learn which broker groups hold a topic")
+    X(OWED_STAYS, 9, "A backlog that fills the disks [stops its topic](unfinished.md#space)")      \
+    X(SINGLE_REMEDIES, 9, "Replays, resends and skips that overlap take effect once")              \
+    X(TOPIC_HOLDERS, 9, "Broker groups know each other's ordered topics, for [routes](routes.md)")\
+    X(FIFO_TOPICS, 9, "`ignore.order`, with which a consumer group gives up the order of a topic")
 // clang-format on
 
 /* A capability's value is its level, so that constant tables can hold it. */
