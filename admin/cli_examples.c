@@ -30,6 +30,7 @@ static const struct {
     {"broker-group list", ""},
     {"broker-group add", "broker-d --replicas 3"},
     {"broker-group retire", "broker-d --no-wait"},
+    {"broker-group forget", "broker-c --move-keys"},
     {"broker-group move", "broker-a --from 3 --to 4"},
     {"broker-group unsafe-recover", "broker-a --yes-lose-data"},
     {"broker-group accept-loss", "broker-a --yes-lose-data"},

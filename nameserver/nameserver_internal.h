@@ -133,6 +133,7 @@ enum status nameserver_unit_sub_topics(struct request *request);
 enum status nameserver_unit_sub_alone_topics(struct request *request);
 enum status nameserver_delete_topic(struct request *request);
 enum status nameserver_delete_route(struct request *request);
+enum status nameserver_forget_routes(struct request *request);
 enum status nameserver_register_topic(struct request *request);
 enum status nameserver_wipe_write(struct request *request);
 enum status nameserver_add_write(struct request *request);

@@ -27,6 +27,7 @@ static const struct route routes[] = {
     {REQUEST_GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST, ACCESS_OPEN, nameserver_unit_sub_alone_topics},
     {REQUEST_DELETE_TOPIC_IN_NAMESRV, ACCESS_SIGNED, nameserver_delete_topic},
     {REQUEST_RAFTMQ_DELETE_ROUTE, ACCESS_SIGNED, nameserver_delete_route},
+    {REQUEST_RAFTMQ_FORGET_ROUTES, ACCESS_SIGNED, nameserver_forget_routes},
     {REQUEST_REGISTER_TOPIC_IN_NAMESRV, ACCESS_NODE, nameserver_register_topic},
     {REQUEST_WIPE_WRITE_PERM_OF_BROKER, ACCESS_SIGNED, nameserver_wipe_write},
     {REQUEST_ADD_WRITE_PERM_OF_BROKER, ACCESS_SIGNED, nameserver_add_write},

@@ -1,6 +1,7 @@
 /* Questions about routes, and what operators change in them. */
 #include "common/net/tls.h"
 #include "common/net/tls_expiry.h"
+#include "common/remoting/body_register.h"
 #include "common/remoting/extension.h"
 #include "nameserver/nameserver_internal.h"
 
@@ -57,13 +58,20 @@ static void add_diagnosis(struct request *request)
     struct nameserver *nameserver = request->nameserver;
     struct buf *texts = &nameserver->scratch;
     uint64_t expiry_ms = nameserver_certificate_expiry_ms(nameserver);
-    nameserver_put_bounds(nameserver, texts);
-    size_t bounds_size = texts->size;
-    buf_reserve(texts, (CALLERS_MAX + 1) * HOST_TEXT_SIZE);
-    command_add(request->response, FIELD_BOUNDS, buf_slice(texts));
-    callers_list(&nameserver->callers, request->now_ms, texts);
-    command_add(request->response, FIELD_CALLERS,
-                slice_of(texts->data + bounds_size, texts->size - bounds_size));
+    static const char *const names[] = {FIELD_BOUNDS, FIELD_CALLERS, FIELD_UNKNOWN_GROUPS,
+                                        FIELD_STRAY_GROUPS};
+    struct buf values[4] = {0};
+    nameserver_put_bounds(nameserver, &values[0]);
+    callers_list(&nameserver->callers, request->now_ms, &values[1]);
+    route_table_put_absent(nameserver->routes, &values[2], &values[3]);
+    // Fields borrow from `texts`, so it must not move. The last one is a number.
+    buf_reserve(texts, values[0].size + values[1].size + values[2].size + values[3].size + 32);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        size_t at = texts->size;
+        buf_put_slice(texts, buf_slice(&values[i]));
+        command_add(request->response, names[i], slice_from(buf_slice(texts), at));
+        buf_close(&values[i]);
+    }
     command_add(request->response, FIELD_RELEASE, slice_text(RAFTMQ_VERSION));
     command_add_i64(request->response, FIELD_EXPIRY, (int64_t)expiry_ms, texts);
 }
@@ -188,6 +196,24 @@ enum status nameserver_delete_route(struct request *request)
     if (status == STATUS_OK) {
         deleted_topics_note(&request->nameserver->deleted, topic);
         route_table_delete_route(request->nameserver->routes, topic, broker);
+    }
+    return status;
+}
+
+enum status nameserver_forget_routes(struct request *request)
+{
+    struct nameserver *nameserver = request->nameserver;
+    struct slice broker;
+    enum status status = command_text(request->command, "brokerName", NAME_MAX_SIZE, &broker);
+    status = status == STATUS_OK ? route_table_may_forget(nameserver->routes, broker) : status;
+    if (status == STATUS_OK) {
+        route_table_leave(nameserver->routes, broker);
+        log_warn(nameserver->options.log, "broker group taken out of all routes by an operator",
+                 "broker=%.*s", SLICE_ARGS(broker));
+    } else if (status == STATUS_BUSY) {
+        buf_put_text(&nameserver->remark, "that broker group runs, or is not known to be gone yet");
+    } else if (status == STATUS_REFUSED) {
+        buf_put_text(&nameserver->remark, "that broker group belongs to a cluster that still runs");
     }
     return status;
 }

@@ -2,6 +2,7 @@
 
 #include "common/base/min_max.h"
 #include "common/base/settings/config_syntax.h"
+#include "common/remoting/body_register.h"
 #include "nameserver/route_table_internal.h"
 
 enum { FIRST_SEARCH_MS = 500 /* Time for an election, or for a leader to connect again. */ };
@@ -19,6 +20,7 @@ void route_set_standing(struct route_table *table, struct broker *broker, enum s
     if (standing <= GROUP_PLAIN && broker->address_count == 0) {
         route_drop_entries(table, broker);
         route_copy_address(&broker->last, NULL);
+        broker->search.ordered_ms = 0;
     }
 }
 
@@ -41,6 +43,13 @@ static void set_missed(struct route_table *table, struct broker *broker, uint64_
 {
     table->generation += route_is_gone(broker) != (missed_ms >= GONE_MS);
     broker->search.missed_ms = missed_ms;
+    broker->search.waited &= missed_ms > 0;
+}
+
+static void note_wait(struct route_table *table, struct broker *broker)
+{
+    table->generation += !broker->search.waited;
+    broker->search.waited = true;
 }
 
 static bool names(struct slice roster, struct slice name)
@@ -209,17 +218,46 @@ bool route_table_search(struct route_table *table, uint64_t now_ms,
         }
         search->due_ms = now_ms + SEARCH_PERIOD_MS;
         const struct address *scout = choose_scout(table, broker, now_ms);
-        const struct wanted_group wanted = {name_slice(&broker->cluster), name_slice(&broker->name),
-                                            buf_slice(&broker->replicas), broker->topics,
-                                            scout == NULL ? 0 : scout->owner};
+        const struct wanted_group wanted = {
+            name_slice(&broker->cluster), name_slice(&broker->name),
+            buf_slice(&broker->replicas), broker->topics,
+            search->ordered_ms,           scout == NULL ? 0 : scout->owner};
         if (scout != NULL && begin(context, &wanted)) {
             search->state = SEARCH_UNDER_WAY;
         } else if (scout == NULL && has_leader(table, now_ms)) {
             // Only brokers that cannot search are left, such as Apache's. They get the producers.
             set_missed(table, broker, search->missed_ms + SEARCH_PERIOD_MS);
+            note_wait(table, broker);
         }
     }
     return any;
+}
+
+/* Of the replica's ordered topics and those that other groups know, the later ones count. */
+static void merge_ordered(struct route_table *table, struct broker *broker)
+{
+    struct body body = {0};
+    struct topic_table topics;
+    if (broker->search.ordered_ms > (uint64_t)broker->topics.timestamp_ms &&
+        (register_body_decode(buf_slice(&broker->ordered), false, REGISTER_BODY_VERSION, &body,
+                              &topics) != STATUS_OK ||
+         route_replace_topics(table, broker, &topics, true) != STATUS_OK)) {
+        broker->search.ordered_ms = 0;
+    }
+    body_close(&body);
+}
+
+void route_table_take_ordered(struct route_table *table, struct slice name, uint64_t stamp_ms,
+                              struct slice body)
+{
+    struct broker *broker = route_find_broker(table, name);
+    if (broker != NULL && broker->search.state == SEARCH_UNDER_WAY &&
+        broker->standing > GROUP_PLAIN && stamp_ms > broker->search.ordered_ms) {
+        buf_clear(&broker->ordered);
+        buf_put_slice(&broker->ordered, body);
+        broker->search.ordered_ms = stamp_ms;
+        merge_ordered(table, broker);
+    }
 }
 
 static void take_replica(struct route_table *table, struct broker *broker, enum sighting sighting,
@@ -228,8 +266,13 @@ static void take_replica(struct route_table *table, struct broker *broker, enum 
     struct address last = {.broker = broker};
     if (!route_text_valid(replica->address) || !name_set(&last.text, replica->address) ||
         (sighting == SIGHTING_NEWER &&
-         route_replace_topics(table, broker, &replica->topics) != STATUS_OK)) {
+         route_replace_topics(table, broker, &replica->topics, false) != STATUS_OK)) {
         return;
+    }
+    if (!replica->cut_off) {
+        broker->search.ordered_ms = 0; // A replica with a leader knows best.
+    } else if (sighting == SIGHTING_NEWER) {
+        merge_ordered(table, broker);
     }
     if (route_text_valid(replica->stable_address)) {
         (void)name_set(&last.stable, replica->stable_address);
@@ -260,7 +303,9 @@ bool route_table_found(struct route_table *table, struct slice name, enum sighti
     uint64_t took_ms = u64_max(now_ms, search->due_ms) - (search->due_ms - SEARCH_PERIOD_MS);
     set_missed(table, broker,
                sighting == SIGHTING_MISSED ? search->missed_ms + u64_min(took_ms, GONE_MS / 2) : 0);
-    if (sighting == SIGHTING_LEFT) {
+    if (sighting == SIGHTING_MISSED && took_ms > SEARCH_PERIOD_MS) {
+        note_wait(table, broker);
+    } else if (sighting == SIGHTING_LEFT) {
         route_set_standing(table, broker, GROUP_PLAIN);
     } else if (sighting >= SIGHTING_SAME) {
         take_replica(table, broker, sighting, replica);
@@ -288,7 +333,8 @@ static bool may_lack(const struct topic *topic, const struct broker *broker)
         return awaited;
     }
     return is_in_cluster(topic, &broker->cluster) &&
-           (awaited || (route_is_ordered(topic) && route_find_entry(topic, broker) == NULL));
+           (awaited || (broker->search.ordered_ms == 0 && route_is_ordered(topic) &&
+                        route_find_entry(topic, broker) == NULL));
 }
 
 const char *route_table_missing(const struct route_table *table, struct slice name)
@@ -305,4 +351,60 @@ const char *route_table_missing(const struct route_table *table, struct slice na
         }
     }
     return NULL;
+}
+
+/* --- For operators ---------------------------------------------------------------------------- */
+
+enum status route_table_may_forget(const struct route_table *table, struct slice name)
+{
+    const struct broker *broker = route_find_broker(table, name);
+    if (broker == NULL || (broker->address_count == 0 && list_empty(&broker->entries))) {
+        return STATUS_NOT_FOUND;
+    }
+    if (broker->address_count > 0 || !route_is_gone(broker)) {
+        return STATUS_BUSY;
+    }
+    MAP_FOREACH(node, &table->brokers)
+    {
+        const struct broker *other = CONTAINER_OF(node, struct broker, node);
+        if (other->address_count > 0 && names(buf_slice(&other->roster), name)) {
+            return STATUS_REFUSED;
+        }
+    }
+    return STATUS_OK;
+}
+
+static bool withholds_ordered(const struct route_table *table, const struct broker *broker)
+{
+    bool lasts = broker->standing == GROUP_DOUBTED ||
+                 (broker->standing == GROUP_AWAITED && route_is_gone(broker));
+    if (!lasts || broker->search.ordered_ms != 0) {
+        return false;
+    }
+    MAP_FOREACH(node, &table->topics)
+    {
+        if (may_lack(CONTAINER_OF(node, struct topic, node), broker)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void route_table_put_absent(const struct route_table *table, struct buf *unknown, struct buf *stray)
+{
+    enum { NAMES_MAX = 32 };
+    size_t unknown_count = 0;
+    size_t stray_count = 0;
+    MAP_FOREACH(node, &table->brokers)
+    {
+        const struct broker *broker = CONTAINER_OF(node, struct broker, node);
+        if (unknown_count < NAMES_MAX && withholds_ordered(table, broker)) {
+            buf_printf(unknown, "%s;", broker->name.text);
+            unknown_count++;
+        } else if (stray_count < NAMES_MAX && broker->ordered_count > 0 &&
+                   route_table_may_forget(table, name_slice(&broker->name)) == STATUS_OK) {
+            buf_printf(stray, "%s;", broker->name.text);
+            stray_count++;
+        }
+    }
 }

@@ -1,4 +1,5 @@
 /* The answers that the route table gives. */
+#include "nameserver/route_absence.h"
 #include "nameserver/route_table_internal.h"
 
 #include <stdlib.h>
@@ -95,10 +96,9 @@ static void name_floating_address(const struct broker *broker, struct broker_dat
 static bool is_listed(const struct broker *broker, enum listing listing, bool ordered)
 {
     return broker->address_count > 0 ||
-           (listing == LIST_KEPT && broker->last != NULL && (ordered || !route_is_gone(broker)));
+           (listing == LIST_KEPT && (ordered || (broker->last != NULL && !route_is_gone(broker))));
 }
 
-/* The master of a broker group that has no address registered. */
 static struct slice last_address(const struct broker *broker, enum route_view view)
 {
     if (view == VIEW_STABLE && route_floating(broker).size > 0) {
@@ -106,6 +106,19 @@ static struct slice last_address(const struct broker *broker, enum route_view vi
     }
     return view == VIEW_STABLE && broker->last->stable.size > 0 ? name_slice(&broker->last->stable)
                                                                 : shown_address(broker->last, view);
+}
+
+/* The master of a broker group that has no address registered. Go connects under one lock and Java
+ * 4.9 pulls on one thread, so a silent address stalls all of their topics. A gone group keeps only
+ * an address that is known to refuse at once: clients then resume as soon as it is back. */
+static struct slice absent_master(const struct broker *broker, enum route_view view)
+{
+    if (broker->last == NULL) {
+        return slice_text(ADDRESS_OF_GONE);
+    }
+    struct slice last = last_address(broker, view);
+    bool refuses = !broker->search.waited && slice_equals(last, name_slice(&broker->last->text));
+    return refuses || !route_is_gone(broker) ? last : slice_text(ADDRESS_OF_GONE);
 }
 
 /* Appends nothing, and returns false, if no broker is listed. */
@@ -196,7 +209,7 @@ static struct broker_data broker_data_of(const struct broker *broker, enum route
     }
     if (broker->address_count == 0) {
         data.addresses[data.address_count++] =
-            (struct broker_address){0, last_address(broker, view)};
+            (struct broker_address){0, absent_master(broker, view)};
     }
     return data;
 }

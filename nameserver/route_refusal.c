@@ -111,8 +111,8 @@ void route_refusal_scan(struct nameserver *nameserver)
     struct route_refusals *refusals = &nameserver->refusals;
     if (refusals->count > 0) {
         log_warn(nameserver->options.log, "withholding routes that may lack a broker group",
-                 "broker=%s requests=%" PRIu64 "; start that group, or retire it",
-                 refusals->missing.text, refusals->count);
+                 "broker=%s requests=%" PRIu64 "; start that group", refusals->missing.text,
+                 refusals->count);
         refusals->count = 0;
     }
     refusals->has_clients = refusals->has_clients && send_clients_on(nameserver);

@@ -44,7 +44,8 @@ static enum sighting read_sighting(const struct command *response, struct body *
                              &replica->topics) != STATUS_OK) {
         return SIGHTING_NO_ANSWER;
     }
-    return response->body.size == 0 ? SIGHTING_SAME : SIGHTING_NEWER;
+    return response->body.size == 0 || field_number(response, FIELD_ORDERED) > 0 ? SIGHTING_SAME
+                                                                                 : SIGHTING_NEWER;
 }
 
 static void on_response(void *context, enum status status, const struct command *response)
@@ -55,6 +56,10 @@ static void on_response(void *context, enum status status, const struct command 
     struct registration replica = {0};
     (void)status;
     enum sighting sighting = read_sighting(response, &body, &replica);
+    if (response != NULL && field_number(response, FIELD_ORDERED) > 0) {
+        route_table_take_ordered(nameserver->routes, name_slice(&errand->broker),
+                                 (uint64_t)field_number(response, FIELD_ORDERED), response->body);
+    }
     if (route_table_found(nameserver->routes, name_slice(&errand->broker), sighting, &replica,
                           clock_monotonic_ms(nameserver->options.clock))) {
         log_warn(nameserver->options.log, "broker group gone: other brokers reach no replica of it",
@@ -91,6 +96,7 @@ static bool begin(void *context, const struct wanted_group *wanted)
     draft_text(&request, FIELD_REPLICAS, wanted->replicas);
     draft_number(&request, "timestamp", wanted->topics.timestamp_ms);
     draft_number(&request, "counter", wanted->topics.counter);
+    draft_number(&request, FIELD_ORDERED, (int64_t)wanted->ordered_ms);
     struct errand *errand = mem_alloc(sizeof *errand);
     errand->nameserver = nameserver;
     ASSERT(name_set(&errand->broker, wanted->broker));

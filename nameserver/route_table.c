@@ -1,5 +1,6 @@
 #include "nameserver/route_table.h"
 
+#include "common/remoting/body_register.h"
 #include "common/remoting/names.h"
 #include "nameserver/route_table_internal.h"
 
@@ -272,10 +273,12 @@ static enum status check(const struct route_table *table, const struct registrat
 }
 
 enum status route_replace_topics(struct route_table *table, struct broker *broker,
-                                 const struct topic_table *topics)
+                                 const struct topic_table *topics, bool ordered_only)
 {
-    const struct registration whole = {
-        .broker = name_slice(&broker->name), .topics = *topics, .drop_absent = true};
+    const struct registration whole = {.broker = name_slice(&broker->name),
+                                       .topics = *topics,
+                                       .drop_absent = true,
+                                       .ordered_only = ordered_only};
     enum status status = check_topics(table, &whole);
     if (status == STATUS_OK) {
         merge_topics(table, broker, &whole, true);
@@ -448,26 +451,18 @@ static void set_ordered(struct entry *entry, bool ordered)
     entry->ordered = ordered;
 }
 
-static bool is_ordered(const struct topic_config *config)
-{
-    bool ordered = config->order;
-    for (size_t i = 0; i < config->attribute_count; i++) {
-        ordered |= slice_equals_text(config->attributes[i].name, "message.type") &&
-                   slice_equals_text(config->attributes[i].value, "FIFO");
-    }
-    return ordered;
-}
-
 static void merge_topics(struct route_table *table, struct broker *broker,
                          const struct registration *registration, bool changed)
 {
     bool drops_absent = (registration->drop_absent && changed) || broker->away;
-    broker->topics = registration->topics.version;
+    broker->topics = registration->ordered_only ? broker->topics : registration->topics.version;
     if (!registration->changes_only) {
-        broker->pruned = broker->away = false;
+        broker->pruned = false;
+        broker->away = registration->ordered_only; // Its leader may have deleted some of these.
         LIST_FOREACH(at, &broker->entries)
         {
-            CONTAINER_OF(at, struct entry, in_broker)->kept = false;
+            struct entry *entry = CONTAINER_OF(at, struct entry, in_broker);
+            entry->kept = registration->ordered_only && !entry->ordered;
         }
     }
     for (size_t i = 0; i < registration->topics.count; i++) {
@@ -483,7 +478,7 @@ static void merge_topics(struct route_table *table, struct broker *broker,
                 .perm = config->perm,
                 .sys_flag = config->sys_flag,
             };
-            set_ordered(entry, is_ordered(config));
+            set_ordered(entry, topic_config_is_ordered(config));
             table->generation++;
         }
         // The broker is about to delete the topic, and a deletion itself changes no route.
@@ -568,6 +563,7 @@ static void free_broker(struct route_table *table, struct broker *broker)
     map_remove(&table->brokers, &broker->node);
     buf_close(&broker->replicas);
     buf_close(&broker->roster);
+    buf_close(&broker->ordered);
     free(broker->lapsed);
     free(broker);
 }

@@ -58,6 +58,7 @@ struct registration {
     uint64_t owner;                /* The connection it came on, see route_table_disconnect(). */
     bool drop_absent; /* Topics of this broker that are not in `topics` go (id 0 only). */
     struct topic_table topics;
+    bool ordered_only; /* `topics` says nothing of those that are neither ordered nor FIFO. */
     /* `topics` lists only those that changed since the version with this counter. */
     bool changes_only;
     int64_t since;

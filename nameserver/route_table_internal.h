@@ -45,8 +45,10 @@ enum standing {
 /* The search for a broker group whose leader is not heard. Zeroed when that registers. */
 struct search {
     enum { SEARCH_NONE, SEARCH_RESTING, SEARCH_UNDER_WAY } state;
-    uint64_t due_ms;    /* Of the next one. */
-    uint64_t missed_ms; /* For how long searches in a row have found no replica. */
+    uint64_t due_ms;     /* Of the next one. */
+    uint64_t missed_ms;  /* For how long searches in a row have found no replica. */
+    bool waited;         /* One of those took long, so a host does not even refuse connections. */
+    uint64_t ordered_ms; /* The stamp of broker.ordered; 0: no scout has brought one. */
 };
 
 struct broker {
@@ -73,6 +75,7 @@ struct broker {
     struct search search;
     struct buf replicas;        /* As its last registration stated. */
     struct buf roster;          /* The last that its leaders have stated. */
+    struct buf ordered;         /* Its ordered topics as other groups know them, encoded. */
     struct data_version topics; /* Of its entries. */
     size_t ordered_count;       /* Of its entries. */
     uint64_t named_until_ms;    /* It is remembered until then, because a roster has named it. */
@@ -139,9 +142,9 @@ bool route_text_valid(struct slice text);
 struct broker *route_take_broker(struct route_table *table, struct slice name);
 struct entry *route_find_entry(const struct topic *topic, const struct broker *broker);
 void route_drop_entries(struct route_table *table, struct broker *broker);
-/* Replaces a broker's entries. Errors: as route_table_register(). */
+/* Replaces a broker's entries, or its ordered ones. Errors: as route_table_register(). */
 WARN_UNUSED enum status route_replace_topics(struct route_table *table, struct broker *broker,
-                                             const struct topic_table *topics);
+                                             const struct topic_table *topics, bool ordered_only);
 /* Replaces an owned copy; `address` may be NULL. */
 void route_copy_address(struct address **copy, const struct address *address);
 

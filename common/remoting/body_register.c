@@ -154,6 +154,16 @@ static bool topic_line_decode(struct slice line, struct body *body, struct topic
     return topic->name.size > 0;
 }
 
+bool topic_config_is_ordered(const struct topic_config *config)
+{
+    bool ordered = config->order;
+    for (size_t i = 0; i < config->attribute_count; i++) {
+        ordered |= slice_equals_text(config->attributes[i].name, "message.type") &&
+                   slice_equals_text(config->attributes[i].value, "FIFO");
+    }
+    return ordered;
+}
+
 void register_body_encode(const struct topic_table *table, struct buf *out)
 {
     struct json_writer writer = {.out = out};

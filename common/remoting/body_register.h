@@ -22,6 +22,9 @@ WARN_UNUSED enum status register_body_decode(struct slice bytes, bool compressed
 /* The plain form. */
 void register_body_encode(const struct topic_table *table, struct buf *out);
 
+/* Whether it is marked as ordered, or has the type FIFO. */
+bool topic_config_is_ordered(const struct topic_config *config);
+
 /* In REGISTER_BROKER: the id of the group's lineage, unless it is meant to displace another. */
 #define FIELD_LINEAGE "raftmqLineage"
 /* In REGISTER_BROKER: how many broker groups the cluster has in its routes. */
@@ -31,6 +34,13 @@ void register_body_encode(const struct topic_table *table, struct buf *out);
 /* In REGISTER_BROKER: the addresses of the group's replicas, separated by semicolons. Its sender
  * responds to RAFTMQ_FIND_GROUP, and routes are to keep the group while it is silent. */
 #define FIELD_REPLICAS "raftmqReplicas"
+/* In RAFTMQ_FIND_GROUP: the stamp of the group's ordered topics that the nameserver has from other
+ * groups, or 0. In the response: the body has only those topics, with this later stamp. */
+#define FIELD_ORDERED "raftmqOrdered"
+/* In a response with FIELD_CALLERS, separated by semicolons: the broker groups for which the
+ * nameserver withholds routes, and the gone ones that routes keep and no roster names. */
+#define FIELD_UNKNOWN_GROUPS "raftmqUnknownGroups"
+#define FIELD_STRAY_GROUPS "raftmqStrayGroups"
 /* In UNREGISTER_BROKER: the whole broker group leaves the routes, and not just this replica. */
 #define FIELD_LEAVES "raftmqLeaves"
 /* In REGISTER_BROKER: how many replicas the broker group has, if it has a floating address. */

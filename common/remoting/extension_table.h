@@ -129,9 +129,10 @@
         "Returns `foreign`, which is true if that broker's HA address is not its client "          \
         "address")                                                                                 \
     OTHER(FIND_GROUP, 7163, "broker, over its registration",                                       \
-        "those of GROUP_TOPICS, `clusterName`, `raftmqReplicas`",                                  \
+        "those of GROUP_TOPICS, `clusterName`, `raftmqReplicas`, `raftmqOrdered`",                 \
         "A broker asks that group's replicas for a nameserver, and returns the best response. "    \
-        "Status `TIMED_OUT`: none has responded")                                                  \
+        "Status `TIMED_OUT`: none has responded. With a later stamp in `raftmqOrdered`, the body " \
+        "has the group's ordered topics as the cluster record has spread them")                    \
     SERVED(GROUP_TOPICS, 7164, HERE, ACL_ALL, NODE, NOTHING, 0, process_group_topics,              \
         "`brokerName`; `timestamp` and `counter` of the topics that the nameserver has",           \
         "Returns the replica's registration, with its topics if they are newer. Status `BUSY`: "   \
@@ -139,6 +140,9 @@
     OTHER(ROUTE_USERS, 7165, "broker, over its registration",                                      \
         "body: IPv4 addresses, each with a byte: 1 inner, 2 external, 4 a container's neighbour",  \
         "One-way, from a nameserver: the routes that Go clients at these addresses get")           \
+    OTHER(FORGET_ROUTES, 7166, "nameserver",                                                       \
+        "`brokerName`",                                                                            \
+        "Takes a gone broker group out of all routes, unless a running one names it")              \
     SERVED(TOPOLOGY, 7170, HERE, ACL_GET, CLUSTER, NOTHING, REQ_IN_RECORD, process_topology,       \
         "",                                                                                        \
         "Returns the topology that the node last stored; status `NOT_FOUND` if it has none")       \

@@ -1,10 +1,12 @@
-/* raftmq broker-group: lists, adds, retires and recovers broker groups, and moves their
+/* raftmq broker-group: lists, adds, retires, forgets and recovers broker groups, and moves their
  * replicas. */
 #include "admin/cluster/nodes/node_names.h"
 #include "admin/cluster/nodes/operations.h"
 #include "admin/commands/admin_recover.h"
 #include "admin/format/output.h"
 #include "common/base/scoped.h"
+#include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
 
 static const struct column columns[] = {
     {"GROUP", "group"},     {"STATE", "state"}, {"NODES", "nodes"},        {"RACKS", "racks"},
@@ -140,6 +142,40 @@ static enum cli_exit run_move(struct cli *cli, const void *opaque, char **argume
     return change_group(cli, "move", options, arguments[0]);
 }
 
+/* Nameservers are independent, so each must be told. */
+static enum cli_exit run_forget(struct cli *cli, const void *opaque, char **arguments)
+{
+    static const struct column forgotten[] = {{"NAMESERVER", "nameserver"}, {"RESULT", "result"}};
+    if (!((const struct change_options *)opaque)->yes) {
+        return cli_fail(cli, CLI_FAILED,
+                        "without the queues of %s, ordering keys move to other queues; let the "
+                        "consumers catch up, and add --move-keys",
+                        arguments[0]);
+    }
+    struct command request;
+    enum cli_exit code = CLI_OK;
+    json_t *rows = json_array();
+    const char *address;
+    command_init_request(&request, REQUEST_RAFTMQ_FORGET_ROUTES, 1);
+    command_add(&request, "brokerName", slice_text(arguments[0]));
+    for (size_t i = 0; (address = raftmq_client_nameserver(cli->client, i)) != NULL; i++) {
+        SCOPED(cli_reply_close) struct cli_reply reply = {0};
+        if (!cli_call(cli, address, &request, &reply)) {
+            code = cli_client_failed(cli, &reply.error);
+        } else if (reply.command.code == RESPONSE_SUCCESS) {
+            json_array_append_new(
+                rows, json_pack("{s:s, s:s}", "nameserver", address, "result", "forgotten"));
+        } else if (response_status(&reply.command) != STATUS_NOT_FOUND) {
+            code = cli_refused(cli, slice_text(address), &reply.command);
+        }
+    }
+    bool known = json_array_size(rows) > 0;
+    output_changes(cli, rows, forgotten, OUTPUT_COUNT(forgotten));
+    return code == CLI_OK && !known
+               ? cli_fail(cli, CLI_NOT_FOUND, "no route has queues of %s", arguments[0])
+               : code;
+}
+
 static const struct cli_flag list_flags[] = {CHANGE_FLAG_VIA, {0}};
 
 static const struct cli_flag add_flags[] = {
@@ -155,6 +191,12 @@ static const struct cli_flag retire_flags[] = {
     CHANGE_FLAG('f', "force", CLI_SWITCH, NULL,
                 "do not wait for consumers: unread messages are lost", force, 0, 0),
     CHANGE_FLAGS,
+    {0},
+};
+
+static const struct cli_flag forget_flags[] = {
+    CHANGE_FLAG('m', "move-keys", CLI_SWITCH, NULL,
+                "confirm that ordering keys may move to other queues", yes, 0, 0),
     {0},
 };
 
@@ -205,6 +247,21 @@ const struct cli_command broker_group_commands[] = {
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_retire,
+    },
+    {
+        .noun = "broker-group",
+        .verb = "forget",
+        .arguments = "NAME",
+        .summary = "Take a separately configured group that is off for good out of all routes",
+        .notes = "No data is deleted, and a group that comes back gets its queues again. Give all "
+                 "nameservers.\n"
+                 "If the group took transactions, also run `raftmq txn forget`.\n",
+        .flags = forget_flags,
+        .defaults = &change_defaults,
+        .options_size = sizeof change_defaults,
+        .arguments_min = 1,
+        .arguments_max = 1,
+        .run = run_forget,
     },
     {
         .noun = "broker-group",

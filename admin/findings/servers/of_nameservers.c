@@ -8,8 +8,11 @@
 #include "admin/findings/servers/of_starts.h"
 #include "admin/format/output.h"
 #include "common/base/clock.h"
+#include "common/base/settings/config_syntax.h"
+#include "common/remoting/body_register.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/diagnosis/bounds.h"
+#include "common/remoting/draft.h"
 #include "common/remoting/extension.h"
 
 #include <stdlib.h>
@@ -58,6 +61,16 @@ static void judge_version(const char *address, const struct command *response, c
     char *version = mem_copy_text(field);
     nameserver_version_findings(address, version, groups, findings);
     free(version);
+}
+
+static void judge_absent(const char *address, struct slice names, enum finding_code code,
+                         json_t *findings)
+{
+    struct name group;
+    for (struct slice name; config_next_item(&names, ';', &name) && name_set(&group, name);) {
+        finding_add(findings, code, group.text,
+                    json_pack("{s:s, s:[s]}", "broker", group.text, "addresses", address));
+    }
 }
 
 static bool lists_leader(const struct brokers *known, const char *group)
@@ -129,6 +142,10 @@ json_t *nameserver_findings(const struct cli *cli, const json_t *groups, json_t 
         if (cli_call(&quiet, address, &request, &reply) && reply.command.code == RESPONSE_SUCCESS &&
             cluster_info_decode(reply.command.body, &known.body, &known.info) == STATUS_OK) {
             judge_routes(address, &known, groups, findings);
+            judge_absent(address, field_text(&reply.command, FIELD_UNKNOWN_GROUPS),
+                         FINDING_ROUTES_WITHHELD, findings);
+            judge_absent(address, field_text(&reply.command, FIELD_STRAY_GROUPS),
+                         FINDING_DEAD_QUEUES, findings);
             judge_certificate(address, &reply.command, findings);
             judge_bounds(address, &reply.command, findings);
             judge_version(address, &reply.command, groups, findings);

@@ -187,6 +187,16 @@
       "the nameserver at {address} does not list the leader of {groups}",                          \
       "Check the network between them, the nodes' namesrvAddr and the cluster key, or restart "    \
       "each nameserver that logs `deposed leader`.")                                               \
+    X(ROUTES_WITHHELD, "routes-withheld", PROBLEM, "nameserver",                                   \
+      "ordered and FIFO topics have no route at {addresses}, because it is not known there which " \
+      "of them {broker} holds",                                                                    \
+      "Start that broker group. Meanwhile, keep the other nameservers running, and give all of "   \
+      "them to clients.")                                                                          \
+    X(DEAD_QUEUES, "dead-queues", PROBLEM, "nameserver",                                           \
+      "{broker} is gone, and ordered or FIFO topics keep its queues at {addresses}, so sends "     \
+      "with their keys fail",                                                                      \
+      "Start that broker group. Only if it is off for good, run `raftmq broker-group forget "      \
+      "{broker} --move-keys`.")                                                                    \
     X(NAME_TAKEN, "name-taken", PROBLEM, "registration",                                           \
       "{groups}: not registered, because {holder} has this name",                                  \
       "Rename the broker group, or stop the other broker and restart the nodes, or set "           \

@@ -2,7 +2,9 @@
 
 #include "broker/core/channel/command_copy.h"
 #include "broker/host/links/known_groups.h"
+#include "broker/machine/items/items.h"
 #include "common/base/min_max.h"
+#include "common/base/scoped.h"
 #include "common/base/settings/config_syntax.h"
 #include "common/remoting/body_register.h"
 #include "common/remoting/draft.h"
@@ -26,6 +28,8 @@ struct search {
     struct list link;
     struct conn *conn;
     struct command response; /* Without fields. */
+    struct name group;  /* Empty if it is of another cluster, or the nameserver runs release 0.8. */
+    int64_t ordered_ms; /* FIELD_ORDERED of the request. */
     size_t calls;
     uint64_t deadline_ms;
     enum worth worth;
@@ -57,9 +61,25 @@ static void detach(struct search *search)
     search->best = NULL;
 }
 
+/* A response has one body, so a replica's topics go first, and these with the next search. */
+static void add_ordered(const struct search *search, struct command *response, struct buf *texts)
+{
+    const struct item_key key = item_key(ITEM_ORDERED, name_slice(&search->group));
+    const struct item *item =
+        machine_item_find(search->searches->broker->machine, item_key_slice(&key));
+    if ((search->worth == WORTH_NOTHING || search->worth == WORTH_CUT_OFF) &&
+        response->body.size == 0 && item != NULL && item->present &&
+        (int64_t)item->stamp > search->ordered_ms) {
+        buf_reserve(texts, 32);
+        command_add_i64(response, FIELD_ORDERED, (int64_t)item->stamp, texts);
+        response->body = item->value;
+    }
+}
+
 static void respond(struct search *search)
 {
     struct command response = search->response;
+    SCOPED(buf_close) struct buf texts = {0};
     if (search->best != NULL) {
         response = *search->best;
         response.opaque = search->response.opaque;
@@ -69,6 +89,7 @@ static void respond(struct search *search)
         response_set_status(&response, counts ? STATUS_TIMED_OUT : STATUS_NO_LEADER,
                             (struct slice){0});
     }
+    add_ordered(search, &response, &texts);
     conn_send_command(search->conn, &response);
     detach(search);
 }
@@ -172,6 +193,9 @@ void group_searches_begin(struct group_searches *searches, struct conn *conn,
                               .conn = conn,
                               .response = response,
                               .deadline_ms = now_ms(searches) + SEARCH_MS};
+    if (of_cluster && command_i64(request, FIELD_ORDERED, true, &search->ordered_ms) == STATUS_OK) {
+        (void)name_set(&search->group, name); // Its size was checked.
+    }
     list_append(&searches->open, &search->link);
     searches->count++;
     ask_replicas(search, request, of_cluster);

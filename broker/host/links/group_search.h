@@ -1,6 +1,6 @@
 /* Looks for a broker group on behalf of a nameserver that does not hear its leader
  * (RAFTMQ_FIND_GROUP). It asks all of that group's replicas for their topics, and passes the best
- * response on. Loop thread only. */
+ * response on. If no replica has a leader, it adds the group's ITEM_ORDERED. Loop thread only. */
 #ifndef BROKER_HOST_LINKS_GROUP_SEARCH_H
 #define BROKER_HOST_LINKS_GROUP_SEARCH_H
 

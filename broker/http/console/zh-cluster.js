@@ -137,6 +137,12 @@ export const CLUSTER_FINDINGS = {
   "no-route": [
     "{address} 上的 NameServer 没有列出 {groups} 的 Leader",
     "检查两者之间的网络、节点的 namesrvAddr 和集群密钥，或重启日志中出现 `deposed leader` 的 NameServer。"],
+  "routes-withheld": [
+    "顺序和 FIFO Topic 在 {addresses} 上没有路由，因为那里不知道 {broker} 持有其中哪些 Topic",
+    "启动该 Broker 组。在此之前，请保持其他 NameServer 运行，并为客户端配置所有 NameServer。"],
+  "dead-queues": [
+    "{broker} 已消失，而顺序或 FIFO Topic 在 {addresses} 上仍保留其队列，因此带有相应键的发送会失败",
+    "启动该 Broker 组。仅当它已永久关闭时，才运行 `raftmq broker-group forget {broker} --move-keys`。"],
   "name-taken": [
     "{groups}：未能注册，因为 {holder} 已使用该名称",
     "重命名该 Broker 组，或停止另一个 Broker 并重启节点，或设置 takeOverRouteFrom。"],

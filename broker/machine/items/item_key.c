@@ -50,6 +50,7 @@ enum item_class item_class_of(struct slice key)
     case ITEM_GROUP_SETTING:
         return key.size > 1 && key.size <= 1 + NAME_MAX_SIZE ? ITEMS_OWN : ITEM_CLASSES;
     case ITEM_USER:
+    case ITEM_ORDERED:
         return key.size > 1 && key.size <= 1 + NAME_MAX_SIZE ? ITEMS_SHARED : ITEM_CLASSES;
     case ITEM_DELETION:
         return deletion_subject(key).size > 0 ? ITEMS_SHARED : ITEM_CLASSES;

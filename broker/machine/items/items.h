@@ -28,6 +28,10 @@ enum item_kind {
     /* Tells one broker group to delete the topic or consumer group that had a name at the item's
      * stamp. From feature level 4 on. */
     ITEM_DELETION = 'D',
+    /* A broker group's ordered and FIFO topics, as the body of a registration. The key has the
+     * group's name, and the stamp is comparable with its topics' version. From feature level 9 on.
+     */
+    ITEM_ORDERED = 'o',
     /* The kinds of class ITEMS_PRIVATE. */
     /* The stamp is when a topic or consumer group was created. From feature level 4 on. */
     ITEM_LIFE = 'v',

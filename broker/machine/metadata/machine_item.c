@@ -336,7 +336,8 @@ static enum status change(struct machine *machine, const struct operation_item *
 {
     enum capability needed =
         put->mode > ITEM_DROP || item_needs_lives(put->key) ? CAPABILITY_LIVES : CAPABILITY_ITEMS;
-    if (!machine_has(machine, needed)) {
+    if (!machine_has(machine,
+                     put->key.data[0] == ITEM_ORDERED ? CAPABILITY_TOPIC_HOLDERS : needed)) {
         return STATUS_NOT_SUPPORTED;
     }
     struct item *item = machine_item_find(machine, put->key);

@@ -70,7 +70,7 @@ STAGES = {
                 "restore cluster", "backup delete"],
     "losses": ["cluster accept-revert", "group accept-loss", "broker-group accept-loss",
                "broker-group unsafe-recover", "group unsafe-recover"],
-    "gone": ["txn forget"],
+    "gone": ["txn forget", "broker-group forget"],
     "migration": [f"migrate {verb}" for verb in (
         "plan", "metadata", "writes", "remains", "start", "set", "status", "abort", "unfence",
         "cutover", "finish", "promote")],
@@ -365,6 +365,7 @@ class Examples(Typing):
         wait_for("broker-a to have asked the other", lambda: stored(cluster))
         cluster.kill(2)
         self.type_when_ready("txn forget", "still registered")
+        self.type_when_ready("broker-group forget", "not known to be gone")
 
     def open_source(self):
         source = self.enterContext(Cluster(nodes=1, groups=1))

@@ -89,7 +89,7 @@ CALLS = {
     "node remove": "9", "node replace": "9 3", "group unsafe-recover": "broker-a",
     "group accept-loss": "broker-a", "broker-group unsafe-recover": "broker-a",
     "broker-group accept-loss": "raftmq.metadata", "broker-group list": "",
-    "cluster accept-revert": "",
+    "cluster accept-revert": "", "broker-group forget": "broker-z --move-keys",
     "node init": "127.0.0.1 --from {model} -D {model}", "cluster rebalance": "",
     "broker-group add": "broker-d --dry-run", "broker-group move": "broker-a --from 3 --dry-run",
     "node decommission": "4", "operation wait": "1", "operation list": "",
@@ -106,7 +106,7 @@ AS_FOR_ADMIN = {"backup delete", "backup rekey", "txn resend", "txn dismiss", "o
                 "message recall", "txn forget", "node add", "node promote", "node remove",
                 "node replace", "group unsafe-recover", "group accept-loss",
                 "broker-group unsafe-recover", "broker-group accept-loss", "cluster accept-revert",
-                "migrate plan",
+                "broker-group forget", "migrate plan",
                 "migrate remains", "migrate start", "migrate set", "migrate cutover",
                 "migrate abort", "migrate promote", "migrate finish", "migrate unfence"}
 DEGRADED = 5  # What a busy test machine may make these report:

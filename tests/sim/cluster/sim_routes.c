@@ -205,10 +205,11 @@ static void the_nameserver_freezes(void)
 
 static void a_group_dies(void)
 {
-    power(REPLICAS, NODES, false);
+    size_t first = REPLICAS * (size_t)sim_draw(SIM_FAULT, GROUPS); // The record may die with it.
+    power(first, first + REPLICAS, false);
     expect(1, GROUPS);
     restart_nameserver();
-    expect(1, 0);
+    expect(1, GROUPS);
 }
 
 uint64_t sim_routes_run(uint64_t seed)

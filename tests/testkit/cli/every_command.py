@@ -26,6 +26,7 @@ NO_GROUP_TO_MISS = {
     **dict.fromkeys(("backup delete", "backup rekey", "restore topic"), ARCHIVE),
     **{f"bench {verb}": "It measures the route, as a client would." for verb in (
         "send", "txn", "latency", "pull", "pop")},
+    "broker-group forget": "It asks only the nameservers.",
     "rejection list": "A node has one account for all its broker groups.",
     "cluster restart": "It waits for a healthy cluster.",
     "support-bundle": "It records each command's exit status and errors.",

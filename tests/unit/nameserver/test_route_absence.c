@@ -1,6 +1,7 @@
 /* What routes show of broker groups that the nameserver does not hear. Time is a number here. */
 #include "tests/support/test.h"
 
+#include "common/remoting/body_register.h"
 #include "nameserver/route_absence.h"
 
 #define S(text) slice_text(text)
@@ -312,6 +313,134 @@ static void a_silent_group_keeps_its_stable_and_external_addresses(void **state)
     assert_non_null(memmem(encoded.data, encoded.size, "\"0\":\"external:1\"", 16));
 }
 
+/* One search for b, which ends after `took_ms`. With a stamp, it brings that many of b's ordered
+ * topics from a's log. */
+static void search(uint64_t took_ms, enum sighting sighting, struct registration replica,
+                   uint64_t stamp_ms, size_t count)
+{
+    struct buf body = {0};
+    for (wanted.size = 0; wanted.size == 0;) {
+        now_ms += TICK_MS;
+        enter(leader("a"));
+        route_table_search(table, now_ms, on_search, NULL);
+    }
+    now_ms += took_ms;
+    register_body_encode(&(struct topic_table){.count = count, .topics = &topics[1]}, &body);
+    route_table_take_ordered(table, S("b"), stamp_ms, buf_slice(&body));
+    route_table_found(table, S("b"), sighting, &replica, now_ms);
+    buf_close(&body);
+}
+
+static void a_gone_group_keeps_its_address_only_if_that_refuses(void **state)
+{
+    (void)state;
+    b_falls_silent();
+    a_finds(2 * GONE_MS, SIGHTING_MISSED);
+    assert_string_equal(masters("Ordered"), "ab");
+    search(2 * SEARCH_PERIOD_MS, SIGHTING_MISSED, leader("b"), 0, 0);
+    assert_string_equal(masters("Ordered"), "a1");
+    a_finds(GONE_MS, SIGHTING_MISSED); // A scout that pauses between its connects fails at once.
+    assert_string_equal(masters("Fifo"), "a1");
+    a_finds(SEARCH_PERIOD_MS, SIGHTING_SAME);
+    assert_string_equal(masters("Fifo"), "ab");
+    a_finds(2 * GONE_MS, SIGHTING_MISSED);
+    assert_string_equal(masters("Fifo"), "ab");
+}
+
+static void a_gone_group_keeps_no_address_that_scouts_do_not_try(void **state)
+{
+    (void)state;
+    struct registration b = leader("b");
+    b.stable_address = S("stable:1");
+    enter(b);
+    route_table_disconnect(table, 'b');
+    a_finds(2 * GONE_MS, SIGHTING_MISSED);
+    assert_string_equal(masters("Ordered"), "a1");
+}
+
+static void other_groups_know_the_ordered_topics_of_a_gone_one(void **state)
+{
+    (void)state;
+    struct registration back = leader("b");
+    search(0, SIGHTING_MISSED, leader("b"), 7, 1);
+    assert_string_equal(masters("Ordered"), "?"); // It may only be starting.
+    a_finds(GONE_MS + SEARCH_PERIOD_MS, SIGHTING_MISSED);
+    assert_string_equal(masters("Ordered"), "a1");
+    assert_string_equal(masters("Fifo"), "a");
+    search(0, SIGHTING_MISSED, leader("b"), 6, 2); // From a scout that is behind.
+    assert_string_equal(masters("Fifo"), "a");
+    search(0, SIGHTING_MISSED, leader("b"), 8, 2);
+    assert_string_equal(masters("Fifo"), "a1");
+    assert_string_equal(masters("Plain"), "a");
+    back.topics.count = 2;
+    enter(back);
+    assert_string_equal(masters("Fifo"), "a");
+    assert_string_equal(masters("Ordered"), "ab");
+}
+
+static void the_later_of_a_replicas_ordered_topics_and_the_others_count(void **state)
+{
+    (void)state;
+    struct registration survivor = leader("b");
+    survivor.cut_off = true;
+    survivor.topics = (struct topic_table){{1, 5, 1}, 2, topics};
+    search(0, SIGHTING_NEWER, survivor, 0, 0);
+    search(0, SIGHTING_SAME, survivor, 4, 2);
+    assert_string_equal(masters("Fifo"), "a");
+    search(0, SIGHTING_SAME, survivor, 7, 2);
+    assert_string_equal(masters("Fifo"), "ab");
+    survivor.topics.version.timestamp_ms = 6;
+    search(0, SIGHTING_NEWER, survivor, 0, 0);
+    assert_string_equal(masters("Fifo"), "ab");
+    assert_string_equal(masters("Plain"), "ab");
+}
+
+static void assert_absent(const char *unknown, const char *stray)
+{
+    struct buf lists[2] = {0};
+    route_table_put_absent(table, &lists[0], &lists[1]);
+    assert_string_equal(buf_text(&lists[0]), unknown);
+    assert_string_equal(buf_text(&lists[1]), stray);
+    buf_close(&lists[0]);
+    buf_close(&lists[1]);
+}
+
+static void a_group_for_which_routes_are_withheld_is_reported(void **state)
+{
+    (void)state;
+    a_finds(SEARCH_PERIOD_MS, SIGHTING_MISSED);
+    assert_absent("", "");
+    a_finds(GONE_MS, SIGHTING_MISSED);
+    assert_absent("b;", "");
+    route_table_search(table, now_ms += SEARCH_PERIOD_MS, on_search, NULL);
+    route_table_take_ordered(table, S("b"), 7, S("{"));
+    route_table_found(table, S("b"), SIGHTING_MISSED, NULL, now_ms);
+    assert_absent("b;", "");
+    search(0, SIGHTING_MISSED, leader("b"), 7, 1);
+    assert_absent("", "");
+    assert_int_equal(route_table_may_forget(table, S("b")), STATUS_REFUSED);
+}
+
+static void only_a_gone_group_that_no_other_names_may_be_forgotten(void **state)
+{
+    (void)state;
+    struct registration a = leader("a");
+    a.roster = S("a;");
+    enter(leader("b"));
+    assert_int_equal(route_table_may_forget(table, S("b")), STATUS_BUSY);
+    route_table_disconnect(table, 'b');
+    pass(SEARCH_PERIOD_MS, &a, SIGHTING_MISSED, a);
+    assert_int_equal(route_table_may_forget(table, S("b")), STATUS_BUSY);
+    assert_absent("", "");
+    pass(GONE_MS, &a, SIGHTING_MISSED, a);
+    assert_absent("", "b;");
+    assert_int_equal(route_table_may_forget(table, S("b")), STATUS_OK);
+    route_table_leave(table, S("b"));
+    assert_absent("", "");
+    assert_string_equal(masters("Ordered"), "a");
+    assert_int_equal(route_table_may_forget(table, S("b")), STATUS_NOT_FOUND);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -332,6 +461,12 @@ int main(void)
         TEST(a_follower_names_the_groups_before_a_search_brings_its_topics),
         TEST(a_nameserver_that_no_broker_uses_forgets_its_routes),
         TEST(a_silent_group_keeps_its_stable_and_external_addresses),
+        TEST(a_gone_group_keeps_its_address_only_if_that_refuses),
+        TEST(a_gone_group_keeps_no_address_that_scouts_do_not_try),
+        TEST(other_groups_know_the_ordered_topics_of_a_gone_one),
+        TEST(the_later_of_a_replicas_ordered_topics_and_the_others_count),
+        TEST(a_group_for_which_routes_are_withheld_is_reported),
+        TEST(only_a_gone_group_that_no_other_names_may_be_forgotten),
     };
     return cmocka_run_group_tests_name("route_absence", tests, NULL, NULL);
 }

@@ -18,6 +18,7 @@ static void on_open(struct broker *broker)
 static void on_turn(struct broker *broker)
 {
     deletions_turn(broker);
+    ordered_topics_turn(broker);
     catch_up_turn(broker);
 }
 
@@ -29,6 +30,7 @@ static void on_flush(struct broker *broker)
 static void on_tick(struct broker *broker)
 {
     record_sync_tick(broker->cluster->record_sync);
+    ordered_topics_tick(broker);
     controller_tick(broker->controller);
 }
 

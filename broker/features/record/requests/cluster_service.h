@@ -5,6 +5,7 @@
 #include "broker/core/service.h"
 #include "broker/features/record/requests/catch_up.h"
 #include "broker/features/record/requests/deletions.h"
+#include "broker/features/record/requests/ordered_topics.h"
 
 struct cluster_state {
     struct record_sync *record_sync;
@@ -16,6 +17,7 @@ struct cluster_state {
     size_t record_requests;
     struct catch_up catch_up;
     struct deletions deletions;
+    struct ordered_topics ordered;
 };
 
 #endif

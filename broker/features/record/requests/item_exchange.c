@@ -10,7 +10,8 @@ void item_offer(const struct machine *machine, const struct item *item, uint64_t
                 struct buf *out)
 {
     struct buf value = {0};
-    if (!LEVEL_HAS(level, CAPABILITY_LIVES) && item_needs_lives(item->node.key)) {
+    if ((!LEVEL_HAS(level, CAPABILITY_LIVES) && item_needs_lives(item->node.key)) ||
+        (!LEVEL_HAS(level, CAPABILITY_TOPIC_HOLDERS) && item->node.key.data[0] == ITEM_ORDERED)) {
         return;
     }
     machine_item_value(machine, item, &value);
@@ -59,7 +60,8 @@ enum status item_take(struct broker *broker, const struct operation_item *offere
     struct item_key deletion;
     uint8_t kind = put.key.data[0];
     bool has_lives = machine_has(broker->machine, CAPABILITY_LIVES);
-    if (!has_lives && item_needs_lives(put.key)) {
+    if ((!has_lives && item_needs_lives(put.key)) ||
+        (kind == ITEM_ORDERED && !machine_has(broker->machine, CAPABILITY_TOPIC_HOLDERS))) {
         return STATUS_STALE;
     }
     // A record below feature level 4 orders a deletion with a tombstone. Convert that to an
