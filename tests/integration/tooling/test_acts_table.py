@@ -37,6 +37,16 @@ def test_a_bad_baseline_is_no_excuse(cell, baseline, figure):
     assert worse(table({cell: baseline}), table({cell: figure})) == {cell}
 
 
+def test_a_silent_broker_group_excuses_only_the_sends_to_its_queues():
+    def beside_a_silent_group(figure):
+        return {("amnesia", "java"): dict.fromkeys(MEASURES, figure)}
+
+    judged = {cell.measure for cell in worse(beside_a_silent_group(0), beside_a_silent_group(99))}
+    assert set(MEASURES) - judged == {"failed keyed", "send pause"}
+    assert Cell("amnesia", "java", "delivery pause") in worse(beside_a_silent_group(99),
+                                                              beside_a_silent_group(6))
+
+
 def test_only_a_cell_that_is_worse_twice_is_a_regression():
     asked = []
     candidates = [table({FAILED: 20, MOVED: 1}),

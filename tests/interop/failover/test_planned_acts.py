@@ -10,7 +10,7 @@ import pytest
 
 from tests.testkit.clusters.released import COMMITS
 from tests.testkit.scenarios.acts_run import ACTS, THIS, WAYS, Build, run
-from tests.testkit.scenarios.acts_table import regressions, render
+from tests.testkit.scenarios.acts_table import SILENCES, regressions, render
 
 pytestmark = [pytest.mark.long, pytest.mark.exclusive]
 
@@ -34,5 +34,8 @@ def test_no_act_is_worse_than_in_the_last_release(way):
         assert not candidate.harm
         return baseline.table, candidate.table
 
-    found = regressions(measure, chosen("RAFTMQ_ACTS", ACTS))
+    acts = [act for act in chosen("RAFTMQ_ACTS", ACTS) if way == "direct" or act not in SILENCES]
+    if not acts:
+        pytest.skip("a silent broker group is tried only by the way `direct`")
+    found = regressions(measure, acts)
     assert not found, f"worse twice: {'; '.join(map(', '.join, found))}"

@@ -31,14 +31,15 @@ from tests.testkit.scenarios.acts_clients import (
     Span,
     stream_of,
 )
+from tests.testkit.scenarios.acts_table import SILENCES
 from tests.testkit.scenarios.failover_run import Run, wait_none
 
 WAYS = {"direct": failover_sites.Direct, "haproxy": failover_sites.BehindHaproxy,
         "floating": failover_sites.Floating, "agent": failover_sites.WithAgent,
         "external": failover_sites.Mapped}
-# In their order. The upgrade leads to the build that the others test. The stop comes last, since
-# what it leaves unacknowledged returns a minute later.
-ACTS = ("upgrade", "rewind", "skip", "transfer", "drain", "stop")
+# In their order. The upgrade leads to the build that the others test. The stop comes last on
+# its cluster, since what it leaves unacknowledged returns a minute later.
+ACTS = ("upgrade", "rewind", "skip", "transfer", "drain", "stop", *SILENCES)
 # In these ways a remoting client has one address for a broker group until it refreshes its routes.
 # While that node is stopped, a retry can succeed only in another broker group.
 ONE_ADDRESS = ("direct", "external")
@@ -46,6 +47,8 @@ THIS = "this"
 STOPS = 8
 TIMEOUT_SECONDS = 120  # For recovering. Java's popped messages alone return after 60 s.
 REPLAYED_SENDS = 8  # Of each client's plain stream.
+BRISK_SENDS = 12  # So many plain sends in a row, each within a second, show a client's new route.
+POLL_SENDS = 130  # Of each client's plain stream. They take longer than a poll of the routes.
 
 
 class Build(NamedTuple):
@@ -88,6 +91,8 @@ class ActsRun(Run):
         self.programs = programs
         self.spread = spread
         self.group = site.groups[0]
+        self.watched = {}  # By act: the part of its Span that its figures are of.
+        self.starved = []  # The (client, stream) that stood still in that part of the last act.
 
     def _streams(self, application, group):
         return [stream for stream in application.topics
@@ -99,6 +104,10 @@ class ActsRun(Run):
             self.site.create(topics[stream], stream == "keyed")
         cli("topic", "create", topics["transaction"], "-q", "1",
             *([] if self.spread else ["-b", self.group]))
+        if isinstance(self.site, failover_sites.OneHostEach):
+            cli("topic", "create", topics["keyed"], "--order")
+            # An orderly consumer stops pulling where it has lost its lock, but this one goes on.
+            cli("topic", "create", topics["transaction"], "--order", "-q", "8")
         for way in "commit", *MORE_WAYS[application.name]:
             cli("group", "create", application.consumers[way][0])
         for group in self.site.groups if "pop" in application.consumers else ():
@@ -117,14 +126,14 @@ class ActsRun(Run):
         now = time.monotonic()
         return wait_none(lambda: self._stalled(now), self.timeout)
 
-    def _await_consumers(self, span):
+    def _await_consumers(self, span, seconds=None):
         owed = [(each.book, owed) for each in self.applications for owed in each.book.owed(span)]
 
         def remaining():
             owed[:] = [(book, one) for book, one in owed if book.arrival(one) == math.inf]
             return owed
 
-        wait_none(remaining, self.timeout)
+        wait_none(remaining, seconds or self.timeout)
 
     def _reset(self, target, *options):
         began = time.monotonic()
@@ -177,10 +186,47 @@ class ActsRun(Run):
             if self._await_senders():
                 break
 
+    def _lacks_new_route(self, since):
+        def is_brisk(each):
+            last = list(enumerate(each.began["plain"][:-1]))[-BRISK_SENDS:]
+            return all(since < began > each.sent.get(f"plain:{number}", math.inf) - 1
+                       for number, began in last)
+
+        return [each for each in self.applications if not is_brisk(each)]
+
+    def _await_poll(self):
+        """Returns the clients that do not get that far."""
+        ends = {each: len(each.began["plain"]) + POLL_SENDS for each in self.applications}
+        return wait_none(lambda: [each for each in ends if len(each.began["plain"]) < ends[each]],
+                         self.timeout / 2)
+
+    def _silence(self, act, restarted):
+        """No build can spare clients the time until their next route, so the figures are of the
+        time after that. Only the other broker groups take messages then."""
+        with self.site.fault("silent", self.site.nodes[0]):
+            for node in restarted:
+                self.site.restart_nameserver(node, self.site.groups[1:])
+            silent = time.monotonic()
+            wait_none(lambda: self._lacks_new_route(silent), self.timeout)
+            self._await_poll()  # Each of Java's consumers polls at its own time.
+            start = time.monotonic()
+            self.starved = [(each.name, "plain") for each in self._await_poll()]
+            self.watched[act] = Span(start, time.monotonic())
+            self._await_consumers(self.watched[act], self.timeout / 4)
+
+    def silence(self):
+        """All hosts of a broker group fall silent, and return. Two of the topics are ordered."""
+        self._silence("silence", [])
+
+    def amnesia(self):
+        """The same, and the other nameservers restart meanwhile."""
+        self._silence("amnesia", self.site.nodes[1:])
+
     def perform(self, act, start):
         """Returns the act's Span, and the (client, stream) that do not send again."""
+        self.starved = []
         reset = getattr(self, act)()
-        stalled = self._await_senders()
+        stalled = self._await_senders() + self.starved
         # Twice, so that no consumer is still catching up when the next act begins.
         for _ in range(2):
             span = Span(start, time.monotonic(), reset)
@@ -204,7 +250,7 @@ class ActsRun(Run):
                          for body in self._stored(each, [group])} for each in self.applications}
         for act, span in spans.items():
             for each in self.applications:
-                table[act, each.name] = each.book.figures(span, queues[each])
+                table[act, each.name] = each.book.figures(self.watched.get(act, span), queues[each])
                 if lost := each.book.lost(span):
                     harm.setdefault((act, each.name), []).append(f"{len(lost)} lost: {lost[:5]}")
         return Outcome(table, harm)
@@ -212,11 +258,13 @@ class ActsRun(Run):
 
 def _run(way, acts, label, applications, first, programs):
     with Network() as network:
-        site = WAYS[way](network)
+        silent = acts[0] in SILENCES
+        site = (failover_sites.OneHostEach if silent else WAYS[way])(network)
         for host in network.router, *site.nodes:
             host.install(first)
         site.client.install(programs)  # The CLI and the agent.
-        current = ActsRun(site, applications, programs, way in ONE_ADDRESS and "stop" in acts)
+        current = ActsRun(site, applications, programs,
+                          silent or (way in ONE_ADDRESS and "stop" in acts))
         began = time.monotonic()
         current.start()
         print(f"{label}: the start took {time.monotonic() - began:.0f} s", file=sys.stderr)
@@ -232,10 +280,12 @@ def _run(way, acts, label, applications, first, programs):
 def run(way, acts, builds):
     """Returns an Outcome for each build. They run side by side, and so share the machine's noise.
     With the act "upgrade", a cluster begins as the release before its build."""
-    others = [act for act in acts if act != "stop"]
-    if way in ONE_ADDRESS and "stop" in acts and others:  # Only a stop needs spread transactions.
-        return [Outcome(first.table | last.table, first.harm | last.harm) for first, last in
-                zip(run(way, others, builds), run(way, ["stop"], builds), strict=True)]
+    # Only a stop needs spread transactions, and only a silence another cluster.
+    for apart in SILENCES, ("stop",) if way in ONE_ADDRESS else ():
+        own, others = ([act for act in acts if (act in apart) == side] for side in (True, False))
+        if own and others:
+            return [Outcome(first.table | last.table, first.harm | last.harm) for first, last in
+                    zip(run(way, others, builds), run(way, own, builds), strict=True)]
     runs = [(f"{way}, {build}", [AllWays(name) for name in MORE_WAYS],
              (build.previous() if "upgrade" in acts else build).programs(), build.programs())
             for build in builds]

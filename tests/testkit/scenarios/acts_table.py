@@ -39,11 +39,19 @@ CHANCE = {Cell(act, client, "delivery pause"): 35 for act, clients in (
     ("stop", ("java-4.9.8", "java-5.5.0")), ("rewind", ("java-4.9.8", "go")),
     ("skip", ("java-4.9.8", "go"))) for client in clients}
 
+SILENCES = ("silence", "amnesia")  # The acts in which a whole broker group is silent.
+# Sends to its queues must fail meanwhile, so these measure only how long the act lasts. Go retries
+# at the next queue, which in the transactions' topic is mostly of the same broker group.
+UNJUDGED = {(act, measure) for act in SILENCES for measure in ("failed keyed", "send pause")} | {
+    Cell(act, "go", "failed transaction") for act in SILENCES}
+
 # By act and measure: what no client may exceed, however the baseline did. Without these, a fault
 # of the last release could return, and tolerances would add up over the releases.
 CEILINGS = {("stop", "failed transaction"): 2} | {
     (act, f"failed {stream}"): 0 for act in ("transfer", "drain")
-    for stream in ("plain", "keyed", "transaction")}
+    for stream in ("plain", "keyed", "transaction")} | {
+    (act, measure): most for act in SILENCES for measure, most in (
+        ("failed plain", 0), ("failed transaction", 0), ("moved keys", 0), ("delivery pause", 5))}
 
 
 def _allowed(cell, baseline):
@@ -56,7 +64,8 @@ def _allowed(cell, baseline):
 def worse(baseline, candidate):
     """The set of cells in which the candidate is worse."""
     return {Cell(*row, measure) for row, figures in candidate.items() for measure in MEASURES
-            if figures[measure] > _allowed(Cell(*row, measure), baseline[row][measure])}
+            if UNJUDGED.isdisjoint({(row[0], measure), Cell(*row, measure)})
+            and figures[measure] > _allowed(Cell(*row, measure), baseline[row][measure])}
 
 
 def regressions(measure, acts):

@@ -136,17 +136,28 @@ class Direct(Site):
         self.processes[node][1] = self.start_broker(node)
         self.wait_healthy()
 
-    def restart_nameserver(self, node):
+    def restart_nameserver(self, node, groups=groups):
+        """Until it lists these broker groups."""
         self.processes[node][0].terminate()
         self.processes[node][0].wait()
         self.processes[node][0] = self.start_nameserver(node)
         status = ("raftmq", "cluster", "status", "-n", f"{node.address}:9876")
         wait_for("the nameserver's routes", lambda: all(
-            group in self.client.attempt(*status).stdout for group in self.groups), START_SECONDS)
+            group in self.client.attempt(*status).stdout for group in groups), START_SECONDS)
 
     def create(self, topic, orderly):
         self.client.create_topic(topic)
         self.client.cli("group", "create", topic, *(["--orderly"] if orderly else []))
+
+
+class OneHostEach(Direct):
+    """Each broker group has one host, so it can fall silent as a whole. Clients are given only the
+    other hosts' nameservers and gateways, so that they meet no second fault."""
+
+    init_options = ("--replicas", "1")
+
+    def address_for(self, client):
+        return super().address_for(client).partition(";")[2]
 
 
 class WithAgent(Direct):
