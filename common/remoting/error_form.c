@@ -23,6 +23,10 @@ enum error_form error_form_of(const struct command *request)
         return request->language == LANGUAGE_GO && request->remark.size == 0 ? ERROR_WITHHELD
                                                                              : ERROR_PLAIN;
     }
+    // Go takes an error for a group without members, and drops its queues in all broker groups.
+    if (request->code == REQUEST_GET_CONSUMER_LIST_BY_GROUP && request->language == LANGUAGE_GO) {
+        return ERROR_WITHHELD_IF_BRIEF;
+    }
     if (request->code != REQUEST_QUERY_CONSUMER_OFFSET) {
         return ERROR_PLAIN;
     }
@@ -38,8 +42,17 @@ enum error_form error_form_of(const struct command *request)
 
 bool error_form_apply(enum error_form form, struct command *response)
 {
-    if (form == ERROR_PLAIN || response->code == RESPONSE_SUCCESS ||
-        (form != ERROR_WITHHELD && response->code == RESPONSE_QUERY_NOT_FOUND)) {
+    if (form == ERROR_PLAIN || response->code == RESPONSE_SUCCESS) {
+        return true;
+    }
+    if (form == ERROR_WITHHELD) {
+        return slice_equals_text(response->remark, REMARK_NO_MESSAGE);
+    }
+    if (form == ERROR_WITHHELD_IF_BRIEF) {
+        return response->code != RESPONSE_SERVICE_NOT_AVAILABLE &&
+               response->code != RESPONSE_SYSTEM_BUSY;
+    }
+    if (response->code == RESPONSE_QUERY_NOT_FOUND) {
         return true;
     }
     if (form == ERROR_AS_OFFSET) {

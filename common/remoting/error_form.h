@@ -5,9 +5,14 @@
 
 #include "common/remoting/command.h"
 
+#define REMARK_NO_MESSAGE "no message that a consumer can have begins at that offset"
+
 enum error_form {
     ERROR_PLAIN,
-    ERROR_WITHHELD,          /* The client repeats the request after its timeout. */
+    /* The client repeats the request after its timeout, unless REMARK_NO_MESSAGE says that this
+     * could never help. */
+    ERROR_WITHHELD,
+    ERROR_WITHHELD_IF_BRIEF, /* The same, but only an error that passes by itself. */
     ERROR_WITHHELD_BUT_NONE, /* The same, but QUERY_NOT_FOUND is a result. */
     ERROR_AS_OFFSET,         /* The client asks again at its next rebalance. */
 };

@@ -18,6 +18,7 @@
 #include "broker/core/stats/delivered.h"
 #include "broker/core/stats/outcomes.h"
 #include "common/base/decimal.h"
+#include "common/remoting/error_form.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
 
@@ -32,6 +33,7 @@ struct send_back {
     int32_t level; /* As asked: < 0 a dead letter, 0 the broker's choice. */
     int32_t asked; /* Limit of attempts that the client gave, or -1. */
     int32_t version;
+    bool applied; /* Its position was applied here before the read, so not finding it is final. */
     bool unit_mode;
     struct name id; /* originMsgId; empty if it is absent or too long. */
 };
@@ -74,6 +76,7 @@ enum status process_send_back(struct broker *broker, struct request *request)
     if (status != STATUS_OK || dropped) {
         return status;
     }
+    back.applied = (uint64_t)position < machine_entry_position(broker->machine);
     struct send_back *kept = mem_alloc(sizeof *kept);
     *kept = back;
     kept->principal = request->channel->principal;
@@ -139,7 +142,7 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
     }
     if (status == STATUS_NOT_FOUND) {
         status = STATUS_INTERNAL;
-        remark = "no message that a consumer can have begins at that offset";
+        remark = back->applied ? REMARK_NO_MESSAGE : "this replica's log ends before that offset";
     }
     if (status != STATUS_PENDING) {
         broker_reply_status(broker, &back->to, status, remark);

@@ -251,7 +251,7 @@ static void on_peeked(struct position_read *read, enum status status)
 {
     struct position_reader *reader = read->context;
     if (status != STATUS_OK) {
-        position_finish(reader, STATUS_NOT_FOUND);
+        position_finish(reader, status == STATUS_IO ? status : STATUS_NOT_FOUND);
         return;
     }
     if (is_message(reader)) {

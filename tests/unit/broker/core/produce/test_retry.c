@@ -342,11 +342,12 @@ static void go_gets_no_response_unless_it_is_stored(void **state)
     for (size_t i = 0; i < 2; i++) {
         struct harness_pipe *go = harness_connect(&world->harness->replicas[i], 5001);
         go->from_go = true;
-        expect_no_response(go, position + 1);
+        expect_no_response(go, position + SEGMENT_SIZE); // This replica may be behind.
         leader->broker.disk_full = true;
         expect_no_response(go, position);
         leader->broker.disk_full = false;
         assert_int_equal(send_back(go, position, "0", "16"), 0);
+        assert_int_equal(send_back(go, position - 1, "0", "16"), 1); // No retry could find it.
 
         const struct replica_state known = go->replica->broker.state;
         broker_on_state(&go->replica->broker,

@@ -417,6 +417,17 @@ static void nor_does_a_leader_for_any_other_reason(void **state)
     harness_disconnect(java);
 }
 
+/* It takes an error for a group without members, and would drop its queues in all broker groups. */
+static void go_keeps_its_queues_while_there_is_no_leader(void **state)
+{
+    (void)state;
+    hears_of_leader(stage.follower, 1, 0);
+    stage.client->from_go = true;
+    harness_send(stage.client, 38, 1, 0, NO_BODY, "consumerGroup", "G", NULL);
+    harness_advance(stage.harness, 1200);
+    expect_silence(stage.client);
+}
+
 /* To them, silence means "no offset" too. */
 static void cpp_and_node_get_the_offset_that_makes_them_ask_again(void **state)
 {
@@ -548,6 +559,7 @@ int main(void)
         STAGED(old_clients_are_not_refused_an_offset),
         STAGED(a_restarted_replica_does_not_refuse_them_either),
         STAGED(nor_does_a_leader_for_any_other_reason),
+        STAGED(go_keeps_its_queues_while_there_is_no_leader),
         STAGED(cpp_and_node_get_the_offset_that_makes_them_ask_again),
         STAGED(a_restarted_survivor_of_the_only_group_can_be_read),
         STAGED(an_answer_to_a_former_leader_does_not_go_to_the_new_one),
