@@ -12,8 +12,7 @@
  * poll of the route and a rebalance. */
 enum { HEARD_OF_MS = 5 * 60 * 1000 };
 enum { STAMP_LEAD_MS = 2 * STAMP_WEAK };
-enum { SAMPLED_STARTS = 8 };     /* Each may cost reads of the index. */
-enum { START_LOGGED_MS = 5000 }; /* A queue may grow for so long between a start and its entry. */
+enum { SAMPLED_STARTS = 32 }; /* Each may cost a read of the index. */
 
 bool queue_is_young(struct broker *broker, const struct queue *queue)
 {
@@ -72,27 +71,28 @@ static int64_t first_pulled(const struct trail *trail, int32_t queue_id)
     return 0;
 }
 
-/* When the group began at the ends of the topic's queues. UINT64_MAX if it has passed over no
- * message, or has chosen an older one. */
-static uint64_t began_at_ends_ms(struct broker *broker, const struct trail *trail,
-                                 const struct topic *topic)
+/* The store time of the newest message that the group passed over when it began in the topic's
+ * queues; 0 if none is known. Whether it chose the end or a time, it wants no older message. */
+static uint64_t passed_over_ms(struct broker *broker, const struct trail *trail,
+                               const struct topic *topic)
 {
+    uint64_t newest_ms = 0;
     uint64_t began_ms = UINT64_MAX;
     for (uint32_t i = 0, sampled = 0; i < trail->gap_count && sampled < SAMPLED_STARTS; i++) {
         const struct gap *gap = &trail->gaps[i];
-        int64_t end = 0;
         if (gap->kind != GAP_BEFORE || (uint32_t)gap->queue_id >= topic->queue_count) {
             continue;
         }
-        uint64_t asked_ms = gap->time_ms - u64_min(gap->time_ms, START_LOGGED_MS);
-        if (first_after(broker, &topic->queues[gap->queue_id], asked_ms, &end) != STATUS_OK ||
-            gap->to < end) {
-            return UINT64_MAX;
+        const struct queue *queue = &topic->queues[gap->queue_id];
+        struct index_entry last;
+        if (gap->to > queue->offset_first && gap->to <= queue->offset_next &&
+            machine_queue_peek(broker->machine, queue, gap->to - 1, &last) == STATUS_OK) {
+            newest_ms = u64_max(newest_ms, last.store_time_ms);
         }
         began_ms = u64_min(began_ms, gap->time_ms);
         sampled++;
     }
-    return began_ms;
+    return u64_min(newest_ms, began_ms);
 }
 
 enum status queue_first_owed(struct broker *broker, struct slice group, const struct queue *queue,
@@ -124,9 +124,10 @@ enum status queue_first_owed(struct broker *broker, struct slice group, const st
                    (members->consume_from == CONSUME_FROM_TIMESTAMP && !starting))) {
         return queue_first_since(broker, group, queue, offset);
     }
-    uint64_t began_ms = pushes ? UINT64_MAX : began_at_ends_ms(broker, &row->trail, queue->topic);
-    if (began_ms != UINT64_MAX) {
-        return first_after(broker, queue, u64_min(began_ms, since_ms), offset);
+    uint64_t passed_ms = pushes ? 0 : passed_over_ms(broker, &row->trail, queue->topic);
+    if (passed_ms != 0) {
+        return machine_queue_find_time(broker->machine, queue, u64_min(passed_ms + 1, since_ms),
+                                       false, offset);
     }
     return starting ? STATUS_NOT_FOUND : STATUS_OK;
 }

@@ -7,14 +7,14 @@ from tests.interop.agent import java, java_built
 from tests.testkit.cluster import wait_for
 
 GROUPS = ("broker-a", "broker-b", "broker-c")
-QUEUES = 8  # The topic has more than the consumer has threads.
+THREADS = 20  # Of the consumer. Each long poll holds one, so it may never reach further queues.
 
 
-def send_to_every_queue(cluster, word):
+def send_to_every_queue(cluster, queues, word):
     keys = []
     for group in GROUPS:
         with cluster.connect(group) as leader:
-            for queue in range(QUEUES):
+            for queue in range(queues):
                 keys.append(f"{word}-{group}-{queue}")
                 leader.send(send_fields("T", queue, {"KEYS": keys[-1]}), b"payment")
     return keys
@@ -24,14 +24,16 @@ def poll(client, name):
     return [item.split(":")[3] for item in client("litepoll", name, 1000).split(",") if item]
 
 
-def test_its_next_run_gets_all_the_new_payments_and_none_of_the_old(start_cluster):
+@pytest.mark.parametrize("queues", [4, 8])
+def test_its_next_run_gets_all_the_new_payments_and_none_of_the_old(start_cluster, queues):
     if not java_built("5.5.0"):
         pytest.skip("the Java client could not be built")
     cluster = start_cluster(secured=False)
-    cluster.create_topic("T", QUEUES)
-    send_to_every_queue(cluster, "deleted")
+    cluster.create_topic("T", queues)
+    send_to_every_queue(cluster, queues, "deleted")
     cluster.cli("topic", "purge", "T", "--all")  # Otherwise a new group begins at the first.
-    send_to_every_queue(cluster, "old")
+    send_to_every_queue(cluster, queues, "old")
+    latest = set(send_to_every_queue(cluster, queues, "latest"))
     with java("5.5.0", cluster) as client, cluster.connect("broker-a") as leader:
         def gets_a_message():
             leader.send(send_fields("T", 0, {"KEYS": "first"}), b"payment")
@@ -42,7 +44,9 @@ def test_its_next_run_gets_all_the_new_payments_and_none_of_the_old(start_cluste
         client("litecommit", "first")
         client("litestop", "first")
 
-        new, got = set(send_to_every_queue(cluster, "new")), set()
+        new, got = set(send_to_every_queue(cluster, queues, "new")), set()
         client("litelatest", "second", "job", "T")
         wait_for("the new payments", lambda: got.update(poll(client, "second")) or new <= got, 90)
-        assert got - {"first"} == new
+        # A start at a time could have wanted the last message of a queue that it never reached.
+        extra = got - new - {"first"}
+        assert extra <= latest and len(extra) <= max(0, len(GROUPS) * queues - THREADS)

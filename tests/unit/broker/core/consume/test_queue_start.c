@@ -78,8 +78,9 @@ static void send_old_messages(void)
         harness_next_segment(harness);
         send_to("2");
     }
-    send_to("0");
+    harness_advance(harness, PAUSE_MS);
     send_to("1");
+    send_to("0");
     harness_advance(harness, OLD_MS);
 }
 
@@ -154,9 +155,18 @@ TEST(a_job_that_began_among_old_messages_skips_none_in_another_queue)
     send_old_messages();
     pull("0", "1");
     end_first_run();
-    (void)query("job", RESPONSE_QUERY_NOT_FOUND);
+    expect_start_soon_and_later(1);
+}
+
+/* In a queue that has been quiet since, a start at a time looks like one at the end. */
+TEST(a_job_that_began_at_a_time_skips_nothing_that_came_after_it)
+{
+    send_old_messages();
+    send_to("1");
     harness_advance(harness, OLD_MS);
-    expect_start_soon_and_later(0);
+    pull("0", "2");
+    end_first_run();
+    expect_start_soon_and_later(2);
 }
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -169,6 +179,7 @@ int main(void)
         CASE(so_it_does_in_a_queue_that_it_did_not_get_to),
         CASE(a_later_pull_that_was_not_committed_skips_nothing),
         CASE(a_job_that_began_at_the_first_message_gets_the_old_ones),
+        CASE(a_job_that_began_at_a_time_skips_nothing_that_came_after_it),
         CASE(a_job_that_began_among_old_messages_skips_none_in_another_queue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
