@@ -61,8 +61,30 @@ static void detach(struct search *search)
     search->best = NULL;
 }
 
+/* Appends the list without the topics that the group is to delete when it returns. */
+static void put_undeleted(const struct search *search, struct slice list, struct buf *out)
+{
+    SCOPED(body_close) struct body body = {};
+    struct topic_table table;
+    if (register_body_decode(list, false, REGISTER_BODY_VERSION, &body, &table) != STATUS_OK) {
+        buf_put_slice(out, list); // The nameserver rejects it, and withholds the routes.
+        return;
+    }
+    struct topic_config *kept = mem_alloc((table.count + 1) * sizeof *kept);
+    struct topic_table undeleted = {.topics = kept};
+    for (size_t i = 0; i < table.count; i++) {
+        if (!known_groups_will_delete(search->searches->broker, name_slice(&search->group),
+                                      table.topics[i].name)) {
+            kept[undeleted.count++] = table.topics[i];
+        }
+    }
+    register_body_encode(&undeleted, out);
+    free(kept);
+}
+
 /* A response has one body, so a replica's topics go first, and these with the next search. */
-static void add_ordered(const struct search *search, struct command *response, struct buf *texts)
+static void add_ordered(const struct search *search, struct command *response, struct buf *texts,
+                        struct buf *list)
 {
     const struct item_key key = item_key(ITEM_ORDERED, name_slice(&search->group));
     const struct item *item =
@@ -72,7 +94,8 @@ static void add_ordered(const struct search *search, struct command *response, s
         (int64_t)item->stamp > search->ordered_ms) {
         buf_reserve(texts, 32);
         command_add_i64(response, FIELD_ORDERED, (int64_t)item->stamp, texts);
-        response->body = item->value;
+        put_undeleted(search, item->value, list);
+        response->body = buf_slice(list);
     }
 }
 
@@ -80,6 +103,7 @@ static void respond(struct search *search)
 {
     struct command response = search->response;
     SCOPED(buf_close) struct buf texts = {0};
+    SCOPED(buf_close) struct buf list = {};
     if (search->best != NULL) {
         response = *search->best;
         response.opaque = search->response.opaque;
@@ -89,7 +113,7 @@ static void respond(struct search *search)
         response_set_status(&response, counts ? STATUS_TIMED_OUT : STATUS_NO_LEADER,
                             (struct slice){0});
     }
-    add_ordered(search, &response, &texts);
+    add_ordered(search, &response, &texts, &list);
     conn_send_command(search->conn, &response);
     detach(search);
 }

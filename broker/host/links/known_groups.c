@@ -1,4 +1,5 @@
 #include "broker/host/links/known_groups.h"
+#include "broker/machine/items/items.h"
 
 #include "broker/core/config/settings_record.h"
 
@@ -80,4 +81,16 @@ void known_groups_put_replicas(const struct broker *broker, struct buf *out)
         host_format(set.hosts[i], out);
         buf_put_text(out, ";");
     }
+}
+
+bool known_groups_will_delete(const struct broker *broker, struct slice name, struct slice topic)
+{
+    const struct topology_group *group = recorded(broker, name);
+    if (group == NULL || topic.size > NAME_MAX_SIZE) {
+        return false;
+    }
+    const struct item_key subject = item_key(ITEM_TOPIC, topic);
+    const struct item_key key = record_key(ITEM_DELETION, group->number, item_key_slice(&subject));
+    const struct item *item = machine_item_find(broker->machine, item_key_slice(&key));
+    return item != NULL && item->present;
 }

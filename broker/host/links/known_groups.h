@@ -22,5 +22,7 @@ bool known_groups_has_left(const struct broker *broker, struct slice name);
 /* These append the values of FIELD_ROSTER and FIELD_REPLICAS. */
 void known_groups_put_roster(const struct broker *broker, struct buf *out);
 void known_groups_put_replicas(const struct broker *broker, struct buf *out);
+/* Whether the record has told that group to delete the topic, and it has yet to. */
+bool known_groups_will_delete(const struct broker *broker, struct slice name, struct slice topic);
 
 #endif

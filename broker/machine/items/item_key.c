@@ -27,13 +27,23 @@ struct item_key life_key(enum item_kind kind, struct slice name)
     return key;
 }
 
+struct item_key record_key(enum item_kind kind, int32_t number, struct slice inner)
+{
+    ASSERT(number >= 0 && number <= UINT16_MAX && inner.size > 0 &&
+           inner.size <= ITEM_KEY_MAX - RECORD_KEY_AT_INNER);
+    struct item_key key = {.size = RECORD_KEY_AT_INNER + inner.size, .bytes = {(uint8_t)kind}};
+    be16_put(key.bytes + RECORD_KEY_AT_NUMBER, (uint16_t)number);
+    memcpy(key.bytes + RECORD_KEY_AT_INNER, inner.data, inner.size);
+    return key;
+}
+
 struct slice deletion_subject(struct slice key)
 {
-    enum { AT_SUBJECT = 3 }; // The subject follows the kind byte and the broker group's number.
-    bool valid =
-        key.size > AT_SUBJECT + 1 && key.size <= AT_SUBJECT + 1 + NAME_MAX_SIZE &&
-        (key.data[AT_SUBJECT] == ITEM_TOPIC || key.data[AT_SUBJECT] == ITEM_CONSUMER_GROUP);
-    return slice_from(key, valid ? AT_SUBJECT : key.size);
+    bool valid = key.size > RECORD_KEY_AT_INNER + 1 &&
+                 key.size <= RECORD_KEY_AT_INNER + 1 + NAME_MAX_SIZE &&
+                 (key.data[RECORD_KEY_AT_INNER] == ITEM_TOPIC ||
+                  key.data[RECORD_KEY_AT_INNER] == ITEM_CONSUMER_GROUP);
+    return slice_from(key, valid ? RECORD_KEY_AT_INNER : key.size);
 }
 
 bool item_needs_lives(struct slice key)

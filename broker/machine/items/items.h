@@ -115,6 +115,9 @@ bool item_needs_lives(struct slice key);
 /* Returns the key of an ITEM_LIFE. `kind` must be ITEM_TOPIC or ITEM_CONSUMER_GROUP, and `name` has
  * at most NAME_MAX_SIZE bytes. */
 struct item_key life_key(enum item_kind kind, struct slice name);
+enum { RECORD_KEY_AT_NUMBER = 1, RECORD_KEY_AT_INNER = 3 };
+/* Returns the key of an item about the broker group with this number, and its item `inner`. */
+struct item_key record_key(enum item_kind kind, int32_t number, struct slice inner);
 /* Extracts the key of the topic or consumer group from the key of an ITEM_DELETION. Returns an
  * empty slice if the key is malformed. */
 struct slice deletion_subject(struct slice key);

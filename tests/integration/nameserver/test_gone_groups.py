@@ -37,15 +37,15 @@ def wait_gone(cluster, *others):
     wait_for("a route without the group", lambda: set(queues(cluster, "Plain")) == set(others))
 
 
-def wait_spread(cluster):
-    """The record passes items on in their order, so a setting follows broker-a's topics."""
+def wait_spread(cluster, source=A, setting="transactionCheckMax=99"):
+    """The record passes items on in their order, so a setting follows the source's topics."""
     def has_setting(group):
         with cluster.connect(group) as broker:
-            return b"transactionCheckMax=99" in broker.invoke(Request.GET_BROKER_CONFIG).body
+            return setting.encode() in broker.invoke(Request.GET_BROKER_CONFIG).body
 
-    with cluster.connect(A) as broker:
+    with cluster.connect(source) as broker:
         broker.invoke(Request.UPDATE_BROKER_CONFIG, {"raftmqSettings": "cluster"},
-                      b"transactionCheckMax=99")
+                      setting.encode())
     wait_for("the setting", lambda: has_setting(B) and has_setting(C))
 
 
@@ -101,6 +101,19 @@ def test_a_restarted_nameserver_has_all_ordered_routes(cluster, lost):
     assert [wait_for(f"a route of {topic}", lambda topic=topic: queues(cluster, topic))
             for topic in topics] == before
     assert "routes-withheld" not in [row["code"] for row in of_doctor(cluster.cli)]
+
+
+def test_a_restarted_nameserver_brings_back_no_deleted_queue(cluster):
+    cluster.kill(1)
+    wait_gone(cluster, B, C)
+    for topic in "Here", "Everywhere":
+        cluster.cli("topic", "delete", topic, "--yes", expect=None)  # broker-a does it later.
+    cluster.cli("topic", "create", "Everywhere", "--order", "-q", "2", expect=None)
+    wait_spread(cluster, B, "transactionCheckMax=98")
+    before = queues(cluster, "Everywhere")
+    cluster.restart_nameserver(0)
+    assert wait_for("a route", lambda: queues(cluster, "Everywhere")) == before == {B: 2, C: 2}
+    assert route(cluster, "Here") is None
 
 
 def test_a_restarted_nameserver_has_the_fifo_topic_of_an_apache_broker(cluster):

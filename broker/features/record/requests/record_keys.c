@@ -1,24 +1,12 @@
 #include "broker/features/record/requests/record_keys.h"
 
-enum { AT_NUMBER = 1, AT_INNER = 3 };
-
-struct item_key record_key(enum item_kind kind, int32_t number, struct slice inner)
-{
-    ASSERT(number >= 0 && number <= UINT16_MAX && inner.size > 0 &&
-           inner.size <= ITEM_KEY_MAX - AT_INNER);
-    struct item_key key = {.size = AT_INNER + inner.size, .bytes = {(uint8_t)kind}};
-    be16_put(key.bytes + AT_NUMBER, (uint16_t)number);
-    memcpy(key.bytes + AT_INNER, inner.data, inner.size);
-    return key;
-}
-
 bool record_key_parse(struct slice key, enum item_kind kind, int32_t *number, struct slice *inner)
 {
-    if (key.size <= AT_INNER || key.data[0] != kind) {
+    if (key.size <= RECORD_KEY_AT_INNER || key.data[0] != kind) {
         return false;
     }
-    *number = be16_get(key.data + AT_NUMBER);
-    *inner = slice_from(key, AT_INNER);
+    *number = be16_get(key.data + RECORD_KEY_AT_NUMBER);
+    *inner = slice_from(key, RECORD_KEY_AT_INNER);
     return true;
 }
 

@@ -11,7 +11,6 @@
  * not itself a tombstone. */
 enum { INTENT_TAG = 1 };
 
-struct item_key record_key(enum item_kind kind, int32_t number, struct slice inner);
 /* Splits a record key into the group's number and the inner key, which borrows from `key`. Returns
  * false if the key is not of this kind. */
 bool record_key_parse(struct slice key, enum item_kind kind, int32_t *number, struct slice *inner);
