@@ -34,8 +34,7 @@ NOT_RUN = {
     **dict.fromkeys(("migrate unfence", "migrate metadata", "migrate writes", "migrate remains"),
                     "It needs Apache RocketMQ."),
     "node init": "It needs a cluster from `cluster init`, on hosts of its own.",
-    **dict.fromkeys(("txn forget", "broker-group forget"),
-                    "It needs broker groups that are configured separately."),
+    "txn forget": "It needs broker groups that are configured separately.",
     "backup delete": "It waits until a backup has not been written for some time.",
     "migrate promote": "It waits until a source has been silent for some time.",
 }
