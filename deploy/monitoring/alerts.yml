@@ -230,6 +230,7 @@ groups:
 
       - alert: RaftmqTopicStopped
         expr: max by (cluster, consumer_group, topic) (raftmq_backlog_stops_topic) == 1
+        for: 1m
         labels: {severity: critical, finding: topic-stopped}
         annotations:
           summary: "Sends to {{ $labels.topic }} are rejected, because the backlog of {{ $labels.consumer_group }} fills the disks. Add space, let it catch up, or give it up with raftmq group unsubscribe {{ $labels.consumer_group }} {{ $labels.topic }}."

@@ -590,9 +590,9 @@ tests:
           - exp_labels: {severity: warning, finding: backlog-fills-disk, cluster: "c", topic: "Pay", consumer_group: "billing"}
             exp_annotations:
               summary: "The backlog of billing in Pay fills the disks by about 1970-01-02 00:00:00 +0000 UTC, and sends are then rejected. Run raftmq doctor."
-      - {alertname: RaftmqTopicStopped, eval_time: 9m, exp_alerts: []}
+      - {alertname: RaftmqTopicStopped, eval_time: 10m, exp_alerts: []}
       - alertname: RaftmqTopicStopped
-        eval_time: 10m
+        eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: critical, finding: topic-stopped, cluster: "c", topic: "Pay", consumer_group: "billing"}
             exp_annotations:

@@ -5,7 +5,7 @@
 
 // clang-format off
 #define FINISH_OR_GIVE_UP                                                                          \
-    "[Start its consumers, or let them catch up. Only if the group no longer needs this topic, "   \
+    "[Start or repair its consumers. Only if the group no longer needs this topic, stop them and " \
     "run `raftmq group unsubscribe {group} {topic}`, or `raftmq group delete {group}` if it "      \
     "needs none.{ofMessages}][ If the application keeps its offsets elsewhere, as Flink does, "    \
     "run `raftmq group create {group} -A +offsets.elsewhere=true`.{pulls}][Redeliver them with "   \

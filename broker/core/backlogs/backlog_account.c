@@ -257,29 +257,32 @@ static void foresee_loss(const struct broker *broker, struct backlog_account *ac
     }
 }
 
+/* `holds`: the disk is full, and this backlog is among those that keep a trim from freeing it. */
 static void foresee_full_disk(const struct broker *broker, struct backlog_account *account,
                               struct backlog *backlog, const struct spare_facts *facts,
-                              const struct owed_sizes *sizes)
+                              const struct owed_sizes *sizes, bool holds)
 {
     const struct backlog_limits *limits = &account->limits;
-    if (facts->spare_ms == 0 || limits->archives || limits->disk.total == 0 ||
-        backlog->size < limits->disk.total / LARGE_DIVISOR / limits->disk.groups) {
+    bool large = backlog->size >= limits->disk.total / LARGE_DIVISOR / limits->disk.groups;
+    if (facts->spare_ms == 0 || limits->archives || limits->disk.total == 0 || !(large || holds)) {
         return;
     }
     const struct subscription_row *row = work_subscription(broker->machine, &backlog->owner);
     // A lapsed backlog does not grow, so rejecting its topic's sends would gain nothing.
-    backlog->stops_topic = row != NULL && !row->lapsed && !topic_is_retry(row->topic) &&
+    backlog->stops_topic = large && row != NULL && !row->lapsed && !topic_is_retry(row->topic) &&
                            facts->age_ms >= facts->retention_ms && limits->over_ratio &&
                            (limits->exhausted || list_linked(&row->stopping));
     // Segments that are mostly unfinished stay whole.
-    uint64_t finished = limits->log_size - u64_min(limits->log_size, 2 * sizes->unpacked);
+    uint64_t finished =
+        limits->held ? 0 : limits->log_size - u64_min(limits->log_size, 2 * sizes->unpacked);
     uint64_t full_ms = spare_gauge_full_ms(
         (struct spare_gauge){sizes->all, sizes->all + finished + limits->growth}, facts->age_ms);
-    if (backlog->stops_topic ||
+    if (backlog->stops_topic || holds ||
         (facts->age_ms >= u64_max(full_ms / WARNING_DIVISOR, broker->settings->finding_delay_ms) &&
          full_ms < facts->spare_ms)) {
-        backlog->full_ms = broker_now_ms(broker) +
-                           (backlog->stops_topic ? 0 : full_ms - u64_min(full_ms, facts->age_ms));
+        backlog->full_ms =
+            broker_now_ms(broker) +
+            (backlog->stops_topic || holds ? 0 : full_ms - u64_min(full_ms, facts->age_ms));
         buf_put(&account->filling, (const void *)&backlog, sizeof(void *));
     }
 }
@@ -338,7 +341,10 @@ bool account_take(struct broker *broker, struct backlog_account *account, struct
         facts.spare_ms = gives_way ? 0 : facts.spare_ms;
         foresee_loss(broker, account, backlog, &facts);
         if (!is_abandoned(broker, backlog, &reader)) {
-            foresee_full_disk(broker, account, backlog, &facts, former);
+            const struct backlog_limits *limits = &account->limits;
+            bool holds = limits->held && limits->growth == 0 && sums->sizes.unpacked > 0 &&
+                         backlog->position < limits->due;
+            foresee_full_disk(broker, account, backlog, &facts, former, holds);
         }
     }
     return true;

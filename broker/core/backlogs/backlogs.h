@@ -81,6 +81,7 @@ struct backlog_limits {
     struct spare_disk disk;
     uint64_t growth;   /* The bytes that this broker group may add before its disk is full. */
     uint64_t log_size; /* The part of the log that early deletion could free. */
+    bool held;         /* A trim waits for spared messages that are not copied. */
     bool archives;     /* Then spared messages leave the disk. */
     bool over_ratio;   /* The disks are over diskSpaceCleanForciblyRatio, */
     bool exhausted;    /* and early deletion has nothing more to delete. */

@@ -16,8 +16,11 @@ struct spare_disk {
 /* The most that one broker group may copy out of its log. A copy passes through the log and then
  * enters the store, so it takes twice its size until the next trims. */
 struct copy_limits {
-    uint64_t segment; /* Out of one segment, whose trim then frees at least as much. */
-    uint64_t backlog; /* Out of all segments, if the oldest has more than that. */
+    uint64_t sparse; /* Out of one segment, whose trim then frees at least as much. */
+    /* Otherwise the copy pays only through the trim of later segments. Then these limit the copy of
+     * one segment, and the backlogs that it belongs to. */
+    uint64_t dense;
+    uint64_t backlogs;
 };
 
 struct copy_limits spare_copy_limits(const struct spare_disk *disk, uint64_t log_size);

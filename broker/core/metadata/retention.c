@@ -20,8 +20,8 @@ enum {
     SEGMENTS_MAX = 64,
     /* Packing what is left pays if so many times as much has been discarded. */
     SPARSE_FACTOR = 3,
-    /* A topic is stopped only after this long, since another group's trim may free the space. */
-    EXHAUSTED_WAIT_MS = 5000,
+    /* A topic is stopped only when no group's trim has gained space for this long. */
+    EXHAUSTED_WAIT_MS = LIMITS_PICK(15000, 3000),
 };
 
 static struct operation_cut wanted_cut(struct retention *retention);
@@ -310,7 +310,8 @@ static bool awaits_expired(struct retention *retention, const struct storage_vie
     bool awaits = relocator_has_expired(broker);
     // A log that is mostly spared half messages would be copied over and over, so it stays.
     const struct copy_limits copies = copy_limits_of(broker, storage);
-    if (backlogs_transactions_size(broker) > higher(copies.segment, copies.backlog)) {
+    if (backlogs_transactions_size(broker) >
+        higher(copies.sparse, lower(copies.dense, copies.backlogs))) {
         relocator->expired_end = 0;
     }
     return awaits;
@@ -332,6 +333,7 @@ static struct backlog_limits limits_of(const struct retention *retention,
         .disk_max = UINT64_MAX,
         .disk = disk,
         .growth = (allowed - lower(allowed, used)) / disk.groups,
+        .held = retention->held,
         .log_size = ratio == 0 ? 0 : storage->log_end - storage->log_first,
         .archives = history_archives(broker),
         .over_ratio = retention->forced,
@@ -478,11 +480,14 @@ static struct operation_cut wanted_cut(struct retention *retention)
     if (forced != 0 || !retention->forced) {
         note_blocked(retention, forced != 0 && kept < last && (space.end == 0 || !fits));
     }
-    if (!retention->forced) {
+    retention->held = spared.stays;
+    if (!retention->forced || storage.disk_available > retention->exhausted_available) {
         retention->exhausted_since_ms = 0;
-    } else if (retention->exhausted_since_ms == 0 &&
-               (first >= last || spared.stays || retention->blocked)) {
+    }
+    if (retention->forced && retention->exhausted_since_ms == 0 &&
+        (first >= last || retention->held || retention->blocked)) {
         retention->exhausted_since_ms = retention->looked_ms;
+        retention->exhausted_available = storage.disk_available + (SEGMENT_SIZE / 4);
     }
     // It is known before the disk fills up, because fast sends would take it between two looks.
     retention->space_needed = forced == 0 || space.end != 0

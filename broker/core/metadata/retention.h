@@ -44,6 +44,8 @@ struct retention {
     /* When early deletion ran out of messages that it may delete, since the disk has been filling
      * up; 0: it has not. Monotonic. */
     uint64_t exhausted_since_ms;
+    uint64_t exhausted_available; /* More free space than this means that some trim has gained. */
+    bool held;                    /* Spared messages that are not copied keep the oldest segment. */
     struct relocator relocator;
 };
 

@@ -137,7 +137,7 @@ static enum status check(struct broker *broker, struct request *request, struct 
     if (owing != NULL) {
         return request_fail(request, STATUS_DISK_FULL,
                             "a backlog fills the disks; add space, let its group catch up, or "
-                            "give it up with `raftmq group unsubscribe %.*s %.*s`",
+                            "stop that and give it up with `raftmq group unsubscribe %.*s %.*s`",
                             SLICE_ARGS(owing->group), SLICE_ARGS(owing->topic));
     }
     if (body_size > broker->settings->message_body_max) {

@@ -67,9 +67,7 @@ static uint64_t copy_size(const struct broker *broker, const struct queue *queue
     return status != STATUS_OK || count == 0 ? 0 : size / count * (uint64_t)(end - first);
 }
 
-/* Whether to copy the spared messages of the segment that ends at `until`. If they are most of it,
- * that pays only for the sake of later segments, so their whole backlogs must be within the limit.
- */
+/* Whether to copy the spared messages of the segment that ends at `until`. */
 static bool copy_pays(const struct broker *broker, struct copy_limits limits, uint64_t until)
 {
     uint64_t segment = 0;
@@ -83,7 +81,7 @@ static bool copy_pays(const struct broker *broker, struct copy_limits limits, ui
         }
         segment += size;
         backlogs += size == 0 ? 0 : u64_max(size, backlogs_log_size(broker, topic));
-        if (segment > limits.segment && backlogs > limits.backlog) {
+        if (segment > limits.sparse && (segment > limits.dense || backlogs > limits.backlogs)) {
             return false;
         }
     }

@@ -98,11 +98,12 @@ static void finished_messages_go_first(void **state)
 static void a_disk_without_space_for_copies_keeps_the_segment(void **state)
 {
     (void)state;
-    send_megabytes("T", 20);
+    send_megabytes("T", 20); // It is not large, and is named only because it holds the log.
     scene_grow(8);
-    use_disk(98);
+    use_disk(99);
     run(120);
     assert_int_equal(scene_cut_segment(), 0);
+    assert_true(backlog()->full_ms != 0);
     age(4 * DAY_MS);
     expect_no_loss();
     use_disk(10);
@@ -188,6 +189,43 @@ static void a_burst_is_copied_for_the_sake_of_later_segments(void **state)
     expect_no_loss();
 }
 
+static void so_it_is_if_only_a_part_of_its_backlog_fits(void **state)
+{
+    (void)state;
+    send_megabytes("T", DENSE);
+    for (int i = 0; i < 8; i++) {
+        scene_grow(1);
+        send_megabytes("T", 15);
+    }
+    use_disk(86);
+    run(30);
+    assert_true(scene_cut_segment() > 2);
+    expect_no_loss();
+}
+
+static void a_few_messages_do_not_hold_the_log_of_a_full_disk(void **state)
+{
+    (void)state;
+    scene_send("T", "", "owed");
+    scene_grow(8);
+    use_disk(100);
+    run(10);
+    assert_true(scene_cut_segment() > 0);
+    expect_no_loss();
+}
+
+static void nor_do_a_few_megabytes_near_the_reserve(void **state)
+{
+    (void)state;
+    scene.leader->broker.hosted_count = 3;
+    send_megabytes("T", 10);
+    scene_grow(8);
+    use_disk(94);
+    run(10);
+    assert_true(scene_cut_segment() > 0);
+    expect_no_loss();
+}
+
 /* --- The topic stops ---------------------------------------------------------------------- */
 
 static void fill_with_an_old_backlog(void)
@@ -196,7 +234,7 @@ static void fill_with_an_old_backlog(void)
     scene_grow(3);
     age(4 * DAY_MS);
     use_disk(86);
-    run(15);
+    run(25);
 }
 
 static void stop_the_topic(void)
@@ -260,6 +298,19 @@ static void so_does_the_operators_word_at_once(void **state)
     send_to("T", 0);
 }
 
+static void nothing_stops_while_another_group_frees_space(void **state)
+{
+    (void)state;
+    send_megabytes("T", DENSE);
+    scene_grow(3);
+    age(4 * DAY_MS);
+    for (uint64_t percent = 91; percent > 85; percent--) {
+        use_disk(percent);
+        run(8);
+        send_to("T", 0);
+    }
+}
+
 static void a_small_backlog_stops_nothing(void **state)
 {
     (void)state;
@@ -267,7 +318,7 @@ static void a_small_backlog_stops_nothing(void **state)
     scene_grow(3);
     age(4 * DAY_MS);
     use_disk(86);
-    run(15);
+    run(25);
     send_to("T", 0);
     assert_int_equal(backlog()->full_ms, 0);
     expect_no_loss();
@@ -280,7 +331,7 @@ static void nor_does_one_within_its_retention(void **state)
     scene_grow(3);
     age(HOUR_MS);
     use_disk(86);
-    run(15);
+    run(25);
     send_to("T", 0);
     expect_no_loss();
 }
@@ -313,6 +364,10 @@ int main(void)
         TEST(nor_an_expired_transaction),
         TEST(a_log_that_is_mostly_owed_is_not_copied),
         TEST(a_burst_is_copied_for_the_sake_of_later_segments),
+        TEST(so_it_is_if_only_a_part_of_its_backlog_fits),
+        TEST(a_few_messages_do_not_hold_the_log_of_a_full_disk),
+        TEST(nor_do_a_few_megabytes_near_the_reserve),
+        TEST(nothing_stops_while_another_group_frees_space),
         TEST(every_replica_knows_of_a_stop),
         TEST(space_ends_a_stop),
         TEST(so_does_consuming),
