@@ -24,7 +24,7 @@ APACHE_CHECKS = 15
 TIMES = {"fileReservedTimeMs": "2s", "transactionTimeOut": CHECK_MS,
          "transactionCheckInterval": CHECK_MS, "checkpointIntervalMs": 200,
          "electionTimeoutMs": 1000}
-UNKNOWN = 0
+UNKNOWN = {"commitOrRollback": 0, "fromTransactionCheck": "true"}
 
 
 class Shop:
@@ -73,13 +73,13 @@ class Shop:
                 while broker.unasked:
                     half = waiting.get(broker.unasked.pop().fields.get("commitLogOffset"))
                     if half and time.monotonic() < back:
-                        call(broker, Request.END_TRANSACTION, expect=None, commitOrRollback=UNKNOWN,
-                             fromTransactionCheck=True, **half)
+                        broker.oneway(Request.END_TRANSACTION, {
+                            name: str(value) for name, value in (half | UNKNOWN).items()})
                     elif half:
                         end(broker, waiting.pop(str(half["commitLogOffset"])), check=True)
                 return not waiting
 
-            wait_for("a check of each payment after the outage", answered, 90)
+            wait_for("a check of each payment after the outage", answered, 45)
 
     def go_on_without_b(self):
         assert self.pay(40) == 40
