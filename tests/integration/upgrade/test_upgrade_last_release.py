@@ -113,9 +113,18 @@ class FromLastRelease(unittest.TestCase):
         """One record grows through all stages, and the other is dismissed in each."""
         lost = STAGES.index(stage) + 1
         self.send(A, "Brief", stage.encode())
-        if stage == STAGES[-1]:
+        if stage == STAGES[-1] and self.level < 8:
             self.return_after_a_loss()
-        wait_for("the loss", lambda: self.losses() == {"absent": lost, "excused": 1})
+
+        def recorded():
+            if self.level >= 8:  # A dismissal lasts until the group returns.
+                with self.cluster.connect(A) as connection:
+                    pull(connection, "Brief", 0, 0, group="excused")
+            if (losses := self.losses()) != {"absent": lost, "excused": 1}:
+                raise OSError(losses)
+            return True
+
+        wait_for(f"loss {lost}", recorded)
         self.cluster.cli("loss", "dismiss", "-g", "excused")
         self.assertEqual(self.losses(), {"absent": lost})
 

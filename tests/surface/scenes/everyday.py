@@ -84,6 +84,8 @@ def handle_messages(tour: Tour, broker: Connection, form: str) -> None:
     tour.names["handle"] = tour.result("message pop orders shipping --max 1")[0]["handle"]
     tour.change(form, "message ack orders shipping {handle}")
     tour.names["handle"] = tour.result("message send orders x --delay-ms 3600000")["recallHandle"]
+    if tour.level >= 9:  # A message is resent once to each retry topic.
+        tour.run("topic delete %RETRY%billing --yes")
     tour.change(form, "message recall orders {handle}",
                 "message resend orders broker-a:0:0 billing")
     for line in "dlq replay billing --all", "dlq purge billing --yes":
