@@ -126,6 +126,11 @@ enum status queue_first_owed(struct broker *broker, struct slice group, const st
     }
     uint64_t passed_ms = pushes ? 0 : passed_over_ms(broker, &row->trail, queue->topic);
     if (passed_ms != 0) {
+        // Without a message since the group began, any choice of its own skips nothing new.
+        enum status status = first_after(broker, queue, since_ms, offset);
+        if (status != STATUS_OK || *offset == queue->offset_next) {
+            return status == STATUS_OK ? STATUS_NOT_FOUND : status;
+        }
         return machine_queue_find_time(broker->machine, queue, u64_min(passed_ms + 1, since_ms),
                                        false, offset);
     }

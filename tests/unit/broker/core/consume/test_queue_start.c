@@ -169,6 +169,18 @@ TEST(a_job_that_began_at_a_time_skips_nothing_that_came_after_it)
     expect_start_soon_and_later(2);
 }
 
+TEST(a_job_chooses_for_itself_in_a_queue_that_has_nothing_new)
+{
+    send_old_messages();
+    pull("0", "2");
+    send_to("0");
+    commit("job");
+    for (int run = 0; run < 2; run++) {
+        (void)query("job", RESPONSE_QUERY_NOT_FOUND);
+        harness_advance(harness, OLD_MS);
+    }
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -180,6 +192,7 @@ int main(void)
         CASE(a_later_pull_that_was_not_committed_skips_nothing),
         CASE(a_job_that_began_at_the_first_message_gets_the_old_ones),
         CASE(a_job_that_began_at_a_time_skips_nothing_that_came_after_it),
+        CASE(a_job_chooses_for_itself_in_a_queue_that_has_nothing_new),
         CASE(a_job_that_began_among_old_messages_skips_none_in_another_queue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
