@@ -71,7 +71,7 @@ static void put_undeleted(const struct search *search, struct slice list, struct
         return;
     }
     struct topic_config *kept = mem_alloc((table.count + 1) * sizeof *kept);
-    struct topic_table undeleted = {.topics = kept};
+    struct topic_table undeleted = {.version = table.version, .topics = kept};
     for (size_t i = 0; i < table.count; i++) {
         if (!known_groups_will_delete(search->searches->broker, name_slice(&search->group),
                                       table.topics[i].name)) {
@@ -112,6 +112,10 @@ static void respond(struct search *search)
         bool counts = is_with_majority(search->searches->broker);
         response_set_status(&response, counts ? STATUS_TIMED_OUT : STATUS_NO_LEADER,
                             (struct slice){0});
+    }
+    if (search->worth == WORTH_CUT_OFF && response.body.size > 0) {
+        put_undeleted(search, response.body, &list);
+        response.body = buf_slice(&list);
     }
     add_ordered(search, &response, &texts, &list);
     conn_send_command(search->conn, &response);

@@ -103,9 +103,14 @@ def test_a_restarted_nameserver_has_all_ordered_routes(cluster, lost):
     assert "routes-withheld" not in [row["code"] for row in of_doctor(cluster.cli)]
 
 
-def test_a_restarted_nameserver_brings_back_no_deleted_queue(cluster):
-    cluster.kill(1)
-    wait_gone(cluster, B, C)
+@pytest.mark.parametrize(("cluster", "lost"), [
+    pytest.param((), [1], id="gone"),
+    pytest.param((5, f"{A}@3,4,5;{B}@1;{C}@2"), [4, 5], id="without-a-majority")],
+    indirect=["cluster"])
+def test_a_restarted_nameserver_brings_back_no_deleted_queue(cluster, lost):
+    for node in lost:
+        cluster.kill(node)
+    wait_for("broker-a to lose its leader", lambda: cluster.leader(A) is None)
     for topic in "Here", "Everywhere":
         cluster.cli("topic", "delete", topic, "--yes", expect=None)  # broker-a does it later.
     cluster.cli("topic", "create", "Everywhere", "--order", "-q", "2", expect=None)
