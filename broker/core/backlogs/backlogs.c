@@ -103,24 +103,16 @@ void losses_awaited(const struct broker *broker, struct buf *out)
     free(ranks);
 }
 
-static struct owed_sizes sizes_of(const struct broker *broker, const struct topic *topic)
-{
-    const struct topic_account *sums =
-        topic == NULL ? NULL : account_topic_find(last_account(broker), topic);
-    if (backlogs_spare_ms(broker, NULL) == 0 || (topic != NULL && sums == NULL)) {
-        return (struct owed_sizes){};
-    }
-    return topic == NULL ? last_account(broker)->sizes : sums->sizes;
-}
-
 uint64_t backlogs_spared_size(const struct broker *broker, const struct topic *topic)
 {
-    return sizes_of(broker, topic).trimmed;
-}
-
-uint64_t backlogs_log_size(const struct broker *broker, const struct topic *topic)
-{
-    return sizes_of(broker, topic).unpacked;
+    if (backlogs_spare_ms(broker, NULL) == 0) {
+        return 0;
+    }
+    if (topic == NULL) {
+        return last_account(broker)->sizes.trimmed;
+    }
+    const struct topic_account *sums = account_topic_find(last_account(broker), topic);
+    return sums == NULL ? 0 : sums->sizes.trimmed;
 }
 
 bool backlogs_spare_topic(const struct broker *broker, const struct topic *topic)
@@ -151,6 +143,15 @@ int64_t backlogs_next_owed(const struct broker *broker, const struct queue *queu
     }
     const struct queue_floors *floors = &sums->queues[queue->id];
     return offset < floors->lapsed_end ? offset : i64_max(offset, floors->open);
+}
+
+int64_t backlogs_owed_end(const struct broker *broker, const struct queue *queue, int64_t first,
+                          int64_t end)
+{
+    const struct topic_account *sums = account_topic_find(last_account(broker), queue->topic);
+    bool lapses = sums != NULL && (uint32_t)queue->id < sums->queue_count &&
+                  sums->queues[queue->id].open >= end;
+    return lapses ? i64_max(first, i64_min(end, sums->queues[queue->id].lapsed_end)) : end;
 }
 
 uint64_t backlogs_known_ms(const struct broker *broker)

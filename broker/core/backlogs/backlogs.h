@@ -68,8 +68,6 @@ bool letters_are_handled(const struct broker *broker, const struct topic *topic)
 
 /* The estimated bytes that are kept beyond the retention, in one topic or, with NULL, in all. */
 uint64_t backlogs_spared_size(const struct broker *broker, const struct topic *topic);
-/* The same of the topic's unfinished messages that only the log has. */
-uint64_t backlogs_log_size(const struct broker *broker, const struct topic *topic);
 
 /* --- For retention ---------------------------------------------------------------------------- */
 
@@ -109,6 +107,10 @@ int64_t backlogs_floor(const struct broker *broker, const struct queue *queue);
 uint64_t backlogs_known_ms(const struct broker *broker);
 /* The first offset from `offset` on that is above the floor and owed; INT64_MAX: there is none. */
 int64_t backlogs_next_owed(const struct broker *broker, const struct queue *queue, int64_t offset);
+
+/* Lowers `end` to where the owed messages from `first` on cease, if none before `end` follow. */
+int64_t backlogs_owed_end(const struct broker *broker, const struct queue *queue, int64_t first,
+                          int64_t end);
 
 /* The age up to which this expired transaction is spared; 0: it is not. */
 uint64_t backlogs_transaction_spare_ms(const struct broker *broker, const struct transaction *half);

@@ -10,10 +10,10 @@ struct copy_limits spare_copy_limits(const struct spare_disk *disk, uint64_t log
     // Even a disk without any free space has the log's reserve.
     enum { SPACE_PER_COPY = 3, FROM_LOG_RESERVE = SEGMENT_SIZE / 64 };
     uint64_t available = disk->total == 0 ? UINT64_MAX : disk->available;
-    uint64_t shares = SPACE_PER_COPY * disk->groups;
-    return (struct copy_limits){u64_min(SEGMENT_SIZE / 2, (available / shares) + FROM_LOG_RESERVE),
-                                (available - u64_min(available, disk->reserve)) / shares,
-                                log_size / 2};
+    uint64_t room = (available - u64_min(available, disk->reserve)) / disk->groups;
+    return (struct copy_limits){
+        u64_min(SEGMENT_SIZE / 2, (available / SPACE_PER_COPY / disk->groups) + FROM_LOG_RESERVE),
+        2 * u64_min(log_size / 2, room)};
 }
 
 uint64_t spare_gauge_full_ms(struct spare_gauge gauge, uint64_t age_ms)

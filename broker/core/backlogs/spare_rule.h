@@ -17,10 +17,9 @@ struct spare_disk {
  * enters the store, so it takes twice its size until the next trims. */
 struct copy_limits {
     uint64_t sparse; /* Out of one segment, whose trim then frees at least as much. */
-    /* Otherwise the copy pays only through the trim of later segments. Then these limit the copy of
-     * one segment, and the backlogs that it belongs to. */
-    uint64_t dense;
-    uint64_t backlogs;
+    /* Otherwise the copy pays only through the trim of later segments. So many bytes from the
+     * log's front must then be at most half spared, and the disk has room for that half. */
+    uint64_t stretch;
 };
 
 struct copy_limits spare_copy_limits(const struct spare_disk *disk, uint64_t log_size);

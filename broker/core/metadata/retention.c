@@ -310,8 +310,7 @@ static bool awaits_expired(struct retention *retention, const struct storage_vie
     bool awaits = relocator_has_expired(broker);
     // A log that is mostly spared half messages would be copied over and over, so it stays.
     const struct copy_limits copies = copy_limits_of(broker, storage);
-    if (backlogs_transactions_size(broker) >
-        higher(copies.sparse, lower(copies.dense, copies.backlogs))) {
+    if (backlogs_transactions_size(broker) > higher(copies.sparse, copies.stretch / 2)) {
         relocator->expired_end = 0;
     }
     return awaits;

@@ -58,6 +58,7 @@ static uint64_t copy_size(const struct broker *broker, const struct queue *queue
     }
     enum status status = machine_queue_find_position(broker->machine, queue, until, &end, entries);
     if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+        end = backlogs_owed_end(broker, queue, first, end);
         status = machine_queue_read(broker->machine, queue, first,
                                     (uint32_t)i64_min(SAMPLES_MAX, end - first), entries, &count);
     }
@@ -67,25 +68,27 @@ static uint64_t copy_size(const struct broker *broker, const struct queue *queue
     return status != STATUS_OK || count == 0 ? 0 : size / count * (uint64_t)(end - first);
 }
 
-/* Whether to copy the spared messages of the segment that ends at `until`. */
-static bool copy_pays(const struct broker *broker, struct copy_limits limits, uint64_t until)
+/* Whether the copies of all spared messages below `until` take at most `max` bytes. */
+static bool copies_fit(const struct broker *broker, uint64_t until, uint64_t max)
 {
-    uint64_t segment = 0;
-    uint64_t backlogs = 0;
+    uint64_t size = 0;
     MAP_FOREACH(node, machine_topics(broker->machine))
     {
         const struct topic *topic = CONTAINER_OF(node, struct topic, node);
-        uint64_t size = 0;
-        for (uint32_t i = 0; backlogs_spare_topic(broker, topic) && i < topic->queue_count; i++) {
+        for (uint32_t i = 0;
+             size <= max && backlogs_spare_topic(broker, topic) && i < topic->queue_count; i++) {
             size += copy_size(broker, &topic->queues[i], until);
         }
-        segment += size;
-        backlogs += size == 0 ? 0 : u64_max(size, backlogs_log_size(broker, topic));
-        if (segment > limits.sparse && (segment > limits.dense || backlogs > limits.backlogs)) {
-            return false;
-        }
     }
-    return true;
+    return size <= max;
+}
+
+static bool copy_pays(const struct broker *broker, struct copy_limits limits, uint64_t segment)
+{
+    uint64_t stretch = limits.stretch / SEGMENT_SIZE * SEGMENT_SIZE;
+    return copies_fit(broker, (segment + 1) * SEGMENT_SIZE, limits.sparse) ||
+           (stretch > SEGMENT_SIZE &&
+            copies_fit(broker, (segment * SEGMENT_SIZE) + stretch, stretch / 2));
 }
 
 struct spare_limit history_survey_spared(struct broker *broker, const struct spare_demand *demand)
@@ -125,7 +128,7 @@ struct spare_limit history_survey_spared(struct broker *broker, const struct spa
     uint64_t until = (segment + 1) * SEGMENT_SIZE;
     bool next = from < due && service->order.until == 0 &&
                 segment <= u64_min(safe, service->unpacked) / SEGMENT_SIZE;
-    bool stays = next && !history_archives(broker) && !copy_pays(broker, demand->copies, until);
+    bool stays = next && !history_archives(broker) && !copy_pays(broker, demand->copies, segment);
     if (machine_index_status(broker->machine) != STATUS_OK) {
         return (struct spare_limit){};
     }

@@ -203,6 +203,20 @@ static void so_it_is_if_only_a_part_of_its_backlog_fits(void **state)
     expect_no_loss();
 }
 
+static void a_run_that_does_not_fit_is_not_begun(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        send_megabytes("T", DENSE + 10);
+        scene_grow(1);
+    }
+    scene_grow(8);
+    use_disk(86);
+    run(30);
+    assert_int_equal(machine_history_totals(scene.leader->machine).packs, 0);
+    expect_no_loss();
+}
+
 static void a_few_messages_do_not_hold_the_log_of_a_full_disk(void **state)
 {
     (void)state;
@@ -365,6 +379,7 @@ int main(void)
         TEST(a_log_that_is_mostly_owed_is_not_copied),
         TEST(a_burst_is_copied_for_the_sake_of_later_segments),
         TEST(so_it_is_if_only_a_part_of_its_backlog_fits),
+        TEST(a_run_that_does_not_fit_is_not_begun),
         TEST(a_few_messages_do_not_hold_the_log_of_a_full_disk),
         TEST(nor_do_a_few_megabytes_near_the_reserve),
         TEST(nothing_stops_while_another_group_frees_space),
