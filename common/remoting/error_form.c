@@ -46,7 +46,7 @@ bool error_form_apply(enum error_form form, struct command *response)
         return true;
     }
     if (form == ERROR_WITHHELD) {
-        return slice_equals_text(response->remark, REMARK_NO_MESSAGE);
+        return command_find(response, FIELD_NO_MESSAGE, &(struct slice){});
     }
     if (form == ERROR_WITHHELD_IF_BRIEF) {
         return response->code != RESPONSE_SERVICE_NOT_AVAILABLE &&

@@ -5,11 +5,12 @@
 
 #include "common/remoting/command.h"
 
-#define REMARK_NO_MESSAGE "no message that a consumer can have begins at that offset"
+/* In the error of a send-back: the message does not exist, and never will. */
+#define FIELD_NO_MESSAGE "raftmqNoMessage"
 
 enum error_form {
     ERROR_PLAIN,
-    /* The client repeats the request after its timeout, unless REMARK_NO_MESSAGE says that this
+    /* The client repeats the request after its timeout, unless FIELD_NO_MESSAGE says that this
      * could never help. */
     ERROR_WITHHELD,
     ERROR_WITHHELD_IF_BRIEF, /* The same, but only an error that passes by itself. */

@@ -21,6 +21,7 @@
 #include "common/remoting/error_form.h"
 #include "common/remoting/names.h"
 #include "common/remoting/properties.h"
+#include "common/remoting/response_status.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -136,16 +137,22 @@ static void on_read(struct broker *broker, void *context, enum status status, ui
                     size_t size)
 {
     struct send_back *back = context;
-    const char *remark = NULL;
     if (status == STATUS_OK) {
         status = put_back(broker, back, slice_of(data, size));
     }
     if (status == STATUS_NOT_FOUND) {
-        status = STATUS_INTERNAL;
-        remark = back->applied ? REMARK_NO_MESSAGE : "this replica's log ends before that offset";
-    }
-    if (status != STATUS_PENDING) {
-        broker_reply_status(broker, &back->to, status, remark);
+        struct command response;
+        reply_init(&response, &back->to, 0);
+        response_set_status(
+            &response, STATUS_INTERNAL,
+            slice_text("no message that a consumer can have begins at that offset"));
+        if (back->applied) {
+            command_add(&response, FIELD_NO_MESSAGE, slice_text("true"));
+        }
+        broker->counters.requests_refused++;
+        broker_reply(broker, &back->to, &response);
+    } else if (status != STATUS_PENDING) {
+        broker_reply_status(broker, &back->to, status, NULL);
     }
     free(back);
 }
