@@ -111,6 +111,8 @@ void sim_faults_heal(void)
             sim_process_pause(host->process, 0);
         }
         host->disk_faults.deadly_sync = 0;
+        // A backlog may have filled a small disk, and a resync then waits for an operator's space.
+        host->disk_faults.size += faults.plan->disk_size;
     }
     sim_nodes_spare();
     // Of groups whose members have changed there may be a bare majority already.
