@@ -12,6 +12,7 @@
 #include "common/remoting/names.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 enum { ITEM_COST = 4 }; /* The cost of one item in a scan's budget, which counts queues. */
 /* The range of stamps for readers that predate feature level 4. Each deletion that such a reader
@@ -87,20 +88,39 @@ bool readers_include(const struct machine *machine, struct slice name)
            name_lists_find(&machine->items.readers_by_group, name) != NULL;
 }
 
+static int compare_sequences(const void *left, const void *right)
+{
+    uint64_t a = (*(const struct item *const *)left)->sequence;
+    uint64_t b = (*(const struct item *const *)right)->sequence;
+    return (a > b) - (a < b);
+}
+
 void readers_forget(struct machine *machine, enum item_kind kind, struct slice name)
 {
-    const struct item *item;
-    for (uint64_t after = 0; (item = machine_item_next(machine, ITEMS_SHARED, after)) != NULL;) {
-        struct slice group;
-        struct slice topic;
-        after = item->sequence;
-        if (is_reader(item, &group, &topic) &&
-            slice_equals(kind == ITEM_TOPIC ? topic : group, name)) {
+    const struct item_table *table = &machine->items;
+    const struct list *list = name_lists_find(
+        kind == ITEM_TOPIC ? &table->readers_by_topic : &table->readers_by_group, name);
+    if (list == NULL) {
+        return;
+    }
+    struct buf found = {};
+    for (const struct list *at = list; (at = at->next) != list;) {
+        const struct item *item = kind == ITEM_TOPIC ? CONTAINER_OF(at, struct item, same_topic)
+                                                     : CONTAINER_OF(at, struct item, same_group);
+        buf_put(&found, (const void *)&item, sizeof(const struct item *));
+    }
+    const struct item **items = (const struct item **)(void *)found.data;
+    size_t count = found.size / sizeof(const struct item *);
+    // The list's order differs between replicas, and the tombstones' sequence numbers must not.
+    qsort((void *)items, count, sizeof(const struct item *), compare_sequences);
+    for (size_t i = 0; i < count; i++) {
+        if (is_reader(items[i], &(struct slice){}, &(struct slice){})) {
             // Stamp the tombstone just above the deleted item, so that it does not override a
             // reader that was recorded later, for a re-created topic or consumer group.
-            item_store(machine, item->node.key, item->stamp + 1, false, (struct slice){});
+            item_store(machine, items[i]->node.key, items[i]->stamp + 1, false, (struct slice){});
         }
     }
+    buf_close(&found);
 }
 
 void reader_forget(struct machine *machine, struct slice group, struct slice topic)
