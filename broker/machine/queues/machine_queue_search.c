@@ -1,6 +1,8 @@
 /* Offsets by time and by position: a queue's index rises in both. */
 #include "broker/machine/machine_internal.h"
 
+enum { GUESSES_MAX = 16 };
+
 /* The offset in [low, high) with the most trailing zero bits. Unlike the middle it stays the same
  * while the queue grows, so a search that waited for the store probes the same entries again. */
 static int64_t probe_of(int64_t low, int64_t high)
@@ -40,6 +42,34 @@ static enum status narrow_by_run(const struct machine *machine, const struct que
     return STATUS_OK;
 }
 
+/* How far the entries on either side of the searched range are from the bound; 0: not read yet. */
+struct distances {
+    uint64_t of[2]; /* Below, above. */
+    int last;       /* The side that the last probe moved. */
+    unsigned guesses;
+};
+
+/* Each probe of a long queue can cost a read of the store, and positions and times rise about
+ * evenly. So once both sides are known, this interpolates. It bisects if that has not helped. */
+static int64_t next_probe(struct distances *known, int64_t low, int64_t high)
+{
+    if (known->of[0] == 0 || known->of[1] == 0 || known->guesses++ >= GUESSES_MAX) {
+        return probe_of(low, high);
+    }
+    unsigned _BitInt(128) scaled = (unsigned _BitInt(128))(high - low) * known->of[0];
+    return low + (int64_t)(scaled / ((unsigned _BitInt(128))known->of[0] + known->of[1]));
+}
+
+/* The Illinois rule: a side that stays put counts for half, or the other would only creep. */
+static void note_distance(struct distances *known, int side, uint64_t distance)
+{
+    if (side == known->last && known->guesses > 0) {
+        known->of[!side] -= known->of[!side] / 2;
+    }
+    known->of[side] = distance;
+    known->last = side;
+}
+
 /* The first offset whose entry is not below `bound` by position (or by store time). */
 static enum status lower_bound(struct machine *machine, const struct queue *queue, bool by_time,
                                uint64_t bound, int64_t *offset)
@@ -47,9 +77,12 @@ static enum status lower_bound(struct machine *machine, const struct queue *queu
     int64_t low = queue->offset_first;
     int64_t high = queue->offset_next;
     int64_t local = queue_local_first(queue);
+    struct distances known = {};
     while (low < high) {
         // The log first: a search that ends there needs no history.
-        int64_t middle = low < local && local < high ? local : probe_of(low, high);
+        int64_t middle = low >= local   ? next_probe(&known, low, high)
+                         : local < high ? local
+                                        : probe_of(low, high);
         struct index_entry entry;
         uint32_t count;
         enum status status =
@@ -64,10 +97,13 @@ static enum status lower_bound(struct machine *machine, const struct queue *queu
         if (status != STATUS_OK) {
             return status;
         }
-        if ((by_time ? entry.store_time_ms : entry.position) < bound) {
+        uint64_t value = by_time ? entry.store_time_ms : entry.position;
+        if (value < bound) {
             low = middle + 1;
+            note_distance(&known, 0, bound - value);
         } else {
             high = middle;
+            note_distance(&known, 1, value - bound + 1);
         }
     }
     *offset = low;

@@ -269,6 +269,74 @@ static void many_queues_let_a_checkpoint_wait(void **state)
     assert_in_range(machine_dirty_size(driver.machine), 4 * SIZE, 5 * SIZE);
 }
 
+/* Returns how many chunks the search has read from the store. */
+static unsigned find_cold(uint64_t position, int64_t *offset)
+{
+    driver_reopen(&driver);
+    const struct queue *queue = machine_queue_find(driver.machine, slice_text(TOPIC), 0);
+    struct index_entry entry;
+    struct index_scope scope = {};
+    unsigned reads = 0;
+    machine_index_scope(driver.machine, &scope);
+    for (; machine_queue_find_position(driver.machine, queue, position, offset, &entry) ==
+           STATUS_BUSY;
+         reads++) {
+        index_fetch_run(scope.fetch);
+        assert_false(index_fetch_end(driver.machine, scope.fetch));
+    }
+    machine_index_scope(driver.machine, NULL);
+    index_fetch_free(scope.fetch);
+    return reads;
+}
+
+/* Bisection alone would read ten of the 512 chunks. */
+static void a_search_of_a_long_queue_reads_few_chunks(void **state)
+{
+    (void)state;
+    enum { BATCHES = 4096, BATCH = 32, SEARCHES = 50 };
+    static uint64_t firsts[BATCHES];
+    struct random random = {3};
+    for (size_t i = 0; i < BATCHES; i++) {
+        driver_batch(&driver, &(struct driver_message){.topic = TOPIC}, BATCH);
+        firsts[i] = driver_apply(&driver).message.position;
+        send(1, 1 + (uint32_t)random_below(&random, 8));
+        counts[1] = 0;
+    }
+    driver_checkpoint(&driver, true);
+    unsigned reads = 0;
+    for (size_t i = 0; i < SEARCHES; i++) {
+        uint64_t batch = random_below(&random, BATCHES);
+        int64_t offset;
+        reads += find_cold(firsts[batch], &offset);
+        assert_int_equal(offset, batch * BATCH);
+    }
+    assert_in_range(reads, SEARCHES, 6 * SEARCHES);
+}
+
+static void times_are_found_however_unevenly_they_rise(void **state)
+{
+    (void)state;
+    enum { BURSTS = 200 };
+    uint64_t times[BURSTS];
+    uint32_t firsts[BURSTS + 1] = {};
+    struct random random = {5};
+    for (size_t i = 0; i < BURSTS; i++) {
+        driver.time_ms += 2 + (UINT64_C(1) << random_below(&random, 30));
+        send(0, random_below(&random, 10) == 0 ? 60 : 1);
+        times[i] = driver.time_ms;
+        firsts[i + 1] = counts[0];
+    }
+    const struct queue *queue = machine_queue_find(driver.machine, slice_text(TOPIC), 0);
+    for (size_t i = 0; i < BURSTS; i++) {
+        for (uint64_t time_ms = times[i] - 1; time_ms <= times[i] + 1; time_ms++) {
+            int64_t offset;
+            assert_int_equal(
+                machine_queue_find_time(driver.machine, queue, time_ms, false, &offset), STATUS_OK);
+            assert_int_equal(offset, firsts[i + (time_ms > times[i])]);
+        }
+    }
+}
+
 #define index_test(test) cmocka_unit_test_setup_teardown(test, open_driver, close_driver)
 
 int main(void)
@@ -280,6 +348,8 @@ int main(void)
         index_test(what_is_being_written_stays_as_it_is),
         index_test(a_queue_cut_to_its_end_begins_a_new_chunk),
         index_test(many_queues_let_a_checkpoint_wait),
+        index_test(a_search_of_a_long_queue_reads_few_chunks),
+        index_test(times_are_found_however_unevenly_they_rise),
         index_test(any_history_gives_the_same_index),
     };
     return cmocka_run_group_tests_name("queue_index", tests, NULL, NULL);
