@@ -116,6 +116,11 @@ bool kv_iterator_next(struct kv_iterator *iterator, struct slice *key, struct sl
     return iterator->kind->iterator_next(iterator, key, value);
 }
 
+void kv_iterator_skip(struct kv_iterator *iterator, struct slice from)
+{
+    iterator->kind->iterator_skip(iterator, from);
+}
+
 enum status kv_iterator_close(struct kv_iterator *iterator)
 {
     struct kv *kv = iterator->kv;
@@ -223,6 +228,34 @@ bool kv_batch_next(const struct kv_batch *batch, size_t *at, struct kv_change *c
     change->value = slice_of(bytes + CHANGE_HEADER_SIZE + key_size, value_size);
     *at += CHANGE_HEADER_SIZE + key_size + value_size;
     return true;
+}
+
+static int compare_changes(const void *left, const void *right, void *changes)
+{
+    const uint8_t *a = (const uint8_t *)changes + *(const size_t *)left;
+    const uint8_t *b = (const uint8_t *)changes + *(const size_t *)right;
+    int order = slice_compare(slice_of(a + CHANGE_HEADER_SIZE, le32_get(a + 1)),
+                              slice_of(b + CHANGE_HEADER_SIZE, le32_get(b + 1)));
+    return order != 0 ? order : (a > b) - (a < b);
+}
+
+size_t *kv_batch_sort(const struct kv_batch *batch, size_t *count)
+{
+    struct kv_change change;
+    *count = 0;
+    for (size_t at = 0; kv_batch_next(batch, &at, &change);) {
+        ++*count;
+    }
+    size_t *places = mem_alloc((*count + 1) * sizeof *places);
+    for (size_t i = 0, first = 0, at = 0; i <= *count; i++) {
+        places[i] = at;
+        if (!kv_batch_next(batch, &at, &change) || change.type == KV_DELETE_RANGE) {
+            qsort_r(places + first, i - first, sizeof *places, compare_changes,
+                    batch->changes.data);
+            first = i + 1;
+        }
+    }
+    return places;
 }
 
 static void add_header(struct kv_batch *batch, enum kv_change_type type, struct slice key,

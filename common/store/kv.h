@@ -121,6 +121,9 @@ struct kv_iterator *kv_iterate(struct kv *kv, struct slice from, struct slice to
 struct kv_iterator *kv_iterate_frozen(struct kv *kv, struct slice from, struct slice to);
 /* False at the end or on error. Key and value are valid until the next call. */
 bool kv_iterator_next(struct kv_iterator *iterator, struct slice *key, struct slice *value);
+/* Goes on at `from`, which lies beyond the row that was read last. Not for frozen walks, or those
+ * with write-once rows. */
+void kv_iterator_skip(struct kv_iterator *iterator, struct slice from);
 /* STATUS_OK, or what stopped the walk. */
 [[nodiscard]] enum status kv_iterator_close(struct kv_iterator *iterator);
 

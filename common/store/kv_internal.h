@@ -22,6 +22,7 @@ struct kv_kind {
     struct kv_iterator *(*iterate)(struct kv *kv, struct slice from, struct slice to);
     struct kv_iterator *(*iterate_frozen)(struct kv *kv, struct slice from, struct slice to);
     bool (*iterator_next)(struct kv_iterator *iterator, struct slice *key, struct slice *value);
+    void (*iterator_skip)(struct kv_iterator *iterator, struct slice from);
     enum status (*iterator_close)(struct kv_iterator *iterator);
 };
 
@@ -55,6 +56,9 @@ enum { KV_APPEND_HEADER_SIZE = 4 };
 
 /* Walk the changes of a batch in order: *at starts as 0; false at the end. Borrows from batch. */
 bool kv_batch_next(const struct kv_batch *batch, size_t *at, struct kv_change *change);
+/* Returns a new array of where its changes are, as for kv_batch_next(). Between range deletions
+ * they are sorted by key, which has the same effect. */
+size_t *kv_batch_sort(const struct kv_batch *batch, size_t *count);
 /* Its changes in their private encoding. */
 struct slice kv_batch_bytes(const struct kv_batch *batch);
 

@@ -329,6 +329,14 @@ static bool memory_iterator_next(struct kv_iterator *base, struct slice *key, st
     return true;
 }
 
+static void memory_iterator_skip(struct kv_iterator *base, struct slice from)
+{
+    struct memory_iterator *iterator = (struct memory_iterator *)base;
+    ASSERT(iterator->frozen == NULL);
+    buf_clear(&iterator->from);
+    buf_put_slice(&iterator->from, from);
+}
+
 static struct kv_iterator *memory_iterate_frozen(struct kv *kv, struct slice from, struct slice to)
 {
     struct kv_iterator *base = memory_iterate(kv, from, to);
@@ -366,5 +374,6 @@ static const struct kv_kind memory_kind = {
     .iterate = memory_iterate,
     .iterate_frozen = memory_iterate_frozen,
     .iterator_next = memory_iterator_next,
+    .iterator_skip = memory_iterator_skip,
     .iterator_close = memory_iterator_close,
 };

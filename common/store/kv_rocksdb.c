@@ -439,9 +439,10 @@ static enum status rocks_write(struct kv *kv, const struct kv_batch *batch)
         return status;
     }
     rocksdb_writebatch_t *changes = writebatch_for(batch);
-    size_t at = 0;
+    size_t count;
+    size_t *places = kv_batch_sort(batch, &count); // A memtable takes rising keys much faster.
     struct kv_change change;
-    while (kv_batch_next(batch, &at, &change)) {
+    for (size_t i = 0; i < count && kv_batch_next(batch, &places[i], &change); i++) {
         const char *key = (const char *)change.key.data;
         const char *value = (const char *)change.value.data;
         if (is_once_key(change.key)) {
@@ -468,6 +469,7 @@ static enum status rocks_write(struct kv *kv, const struct kv_batch *batch)
             break;
         }
     }
+    free(places);
     char *failure = NULL;
     rocksdb_write(rocks->db, rocks->write, changes, &failure);
     rocksdb_writebatch_destroy(changes);
@@ -601,6 +603,16 @@ static bool rocks_iterator_next(struct kv_iterator *base, struct slice *key, str
     return true;
 }
 
+static void rocks_iterator_skip(struct kv_iterator *base, struct slice from)
+{
+    struct rocks_iterator *iterator = (struct rocks_iterator *)base;
+    ASSERT(iterator->it != NULL && iterator->then == NULL);
+    if (rocksdb_iter_valid(iterator->it)) { // A seek would forget the error that has ended it.
+        rocksdb_iter_seek(iterator->it, (const char *)from.data, from.size);
+        iterator->started = false;
+    }
+}
+
 static enum status rocks_iterator_close(struct kv_iterator *base)
 {
     struct rocks_iterator *iterator = (struct rocks_iterator *)base;
@@ -683,5 +695,6 @@ static const struct kv_kind rocks_kind = {
     .iterate = rocks_iterate,
     .iterate_frozen = rocks_iterate, // Every iterator of RocksDB is.
     .iterator_next = rocks_iterator_next,
+    .iterator_skip = rocks_iterator_skip,
     .iterator_close = rocks_iterator_close,
 };

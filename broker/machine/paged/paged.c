@@ -3,7 +3,7 @@
 
 static bool is_paged(struct slice key)
 {
-    return key.size > 0 && paged_family_of(key) < PAGED_FAMILY_COUNT;
+    return key.size > 0 && memchr(PAGED_FAMILIES, key.data[0], sizeof PAGED_FAMILIES - 1) != NULL;
 }
 
 static void key_copy(struct key *key, struct slice from)
@@ -194,10 +194,10 @@ void paged_apply_end(struct paged *paged)
     paged_trim(paged);
 }
 
-static void checkpoint_family(struct paged *paged, struct list *dirty, struct kv_batch *batch)
+void paged_checkpoint(struct paged *paged, struct kv_batch *batch)
 {
-    while (!list_empty(dirty)) {
-        struct paged_node *node = CONTAINER_OF(dirty->next, struct paged_node, age);
+    while (!list_empty(&paged->dirty)) {
+        struct paged_node *node = CONTAINER_OF(paged->dirty.next, struct paged_node, age);
         if (node->content == NODE_PRESENT) {
             kv_batch_put(batch, node->by_key.key, slice_of(node->value, node->value_size));
         } else if (!node->unstored) {
@@ -205,13 +205,6 @@ static void checkpoint_family(struct paged *paged, struct list *dirty, struct kv
         }
         node->unstored = node->content != NODE_PRESENT;
         paged_node_move(paged, node, NODE_SETTLING);
-    }
-}
-
-void paged_checkpoint(struct paged *paged, struct kv_batch *batch)
-{
-    for (size_t i = 0; i < PAGED_FAMILY_COUNT; i++) {
-        checkpoint_family(paged, &paged->dirty[i], batch);
     }
     paged->generation++;
 }

@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+enum { PAGED_FAMILY_COUNT = sizeof PAGED_FAMILIES - 1 };
+
 struct paged_hash {
     uint64_t sum;
     struct kv_iterator *iterators[PAGED_FAMILY_COUNT];
@@ -34,6 +36,7 @@ struct paged_hash *paged_hash_begin(const struct machine *machine)
 {
     const struct paged *paged = machine->paged;
     struct paged_hash *job = mem_zalloc(sizeof *job);
+    capture(job, &paged->dirty);
     capture(job, &paged->settling);
     LIST_FOREACH(at, &paged->ranges)
     {
@@ -41,7 +44,6 @@ struct paged_hash *paged_hash_begin(const struct machine *machine)
                 sizeof(struct paged_range));
     }
     for (size_t i = 0; i < PAGED_FAMILY_COUNT; i++) {
-        capture(job, &paged->dirty[i]);
         struct key from = key_family_first((enum key_family)PAGED_FAMILIES[i]);
         struct key to = key_family_end((enum key_family)PAGED_FAMILIES[i]);
         job->iterators[i] = kv_iterate_frozen(machine->kv, key_slice(&from), key_slice(&to));

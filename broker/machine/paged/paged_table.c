@@ -39,9 +39,7 @@ struct paged *paged_open(void)
     paged->head->content = NODE_ABSENT;
     paged->head->linked = true;
     list_init(&paged->clean);
-    for (size_t i = 0; i < PAGED_FAMILY_COUNT; i++) {
-        list_init(&paged->dirty[i]);
-    }
+    list_init(&paged->dirty);
     list_init(&paged->settling);
     list_init(&paged->ranges);
     list_init(&paged->fetches);
@@ -91,7 +89,7 @@ static void age_enter(struct paged *paged, struct paged_node *node)
         paged->clean_size += paged_node_size(node);
         list_append(&paged->clean, &node->age);
     } else if (node->state == NODE_DIRTY) {
-        list_append(&paged->dirty[paged_family_of(node->by_key.key)], &node->age);
+        list_append(&paged->dirty, &node->age);
     } else if (node->state == NODE_SETTLING) {
         list_append(&paged->settling, &node->age);
     }
@@ -194,10 +192,16 @@ static void seek(const struct paged *paged, struct slice key,
                  struct paged_node *floors[PAGED_LEVELS_MAX])
 {
     struct paged_node *at = paged->head;
+    const struct paged_node *above = NULL;
     for (size_t level = PAGED_LEVELS_MAX; level-- > 0;) {
-        for (struct paged_node *next;
-             (next = at->links[level].next) != NULL && slice_compare(next->by_key.key, key) <= 0;) {
-            at = next;
+        for (struct paged_node *next; (next = at->links[level].next) != above; at = next) {
+            // Most of the time goes to cache misses, so both possible steps are begun early.
+            __builtin_prefetch(next->links[level].next);
+            __builtin_prefetch(at->links[level - (level > 0)].next);
+            if (slice_compare(next->by_key.key, key) > 0) {
+                above = next;
+                break;
+            }
         }
         floors[level] = at;
     }

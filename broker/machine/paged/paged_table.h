@@ -12,7 +12,7 @@
 #include "broker/machine/machine_internal.h"
 #include "broker/machine/paged/paged.h"
 
-enum { PAGED_LEVELS_MAX = 12, PAGED_FAMILY_COUNT = sizeof PAGED_FAMILIES - 1 };
+enum { PAGED_LEVELS_MAX = 12 };
 
 enum node_content {
     /* The node only marks the end of a cached range; the store may have a row with its key. */
@@ -66,9 +66,7 @@ struct paged {
     struct map nodes;
     struct paged_node *head; /* The head of the skip list, which sorts below every key. */
     struct list clean;       /* The nodes that may be evicted, least recently used first. */
-    /* The changed nodes, in one list per key family, because the store writes rising keys much
-     * faster than mixed ones. */
-    struct list dirty[PAGED_FAMILY_COUNT];
+    struct list dirty;
     /* The nodes in state NODE_SETTLING, oldest checkpoint first. `ranges` has the same order. */
     struct list settling;
     struct list ranges;
@@ -81,17 +79,6 @@ struct paged {
     uint64_t unforeseen;
     bool applying;
 };
-
-/* Returns the index of the key's family in PAGED_FAMILIES, or PAGED_FAMILY_COUNT if it is not
- * paged. */
-static inline size_t paged_family_of(struct slice key)
-{
-    size_t family = 0;
-    while (family < PAGED_FAMILY_COUNT && key.data[0] != (uint8_t)PAGED_FAMILIES[family]) {
-        family++;
-    }
-    return family;
-}
 
 static inline bool paged_range_has(const struct paged_range *range, struct slice key)
 {

@@ -21,6 +21,7 @@ struct row_cursor {
     uint32_t stretches;
     struct kv_iterator *iterator;
     bool at_row;
+    uint16_t bucket; /* Of the row that was read last, in partition `stretches` - 1. */
     uint64_t time_ms;
     uint64_t applied;
     struct slice value;
@@ -131,32 +132,39 @@ static enum status cursor_next(struct step *step, struct row_cursor *cursor)
     const struct key_search *search = step->search;
     struct slice key;
     uint32_t stretch;
-    uint16_t bucket;
     cursor->at_row = false;
     if (!kv_iterator_next(cursor->iterator, &key, &cursor->value)) {
         cursor->stretches = 0;
         return STATUS_OK;
     }
-    if (!key_run_parse(key, &stretch, &bucket, &cursor->time_ms, &cursor->applied)) {
+    if (!key_run_parse(key, &stretch, &cursor->bucket, &cursor->time_ms, &cursor->applied)) {
         return machine_note_damage(step->machine);
     }
     cursor->stretches = stretch + 1;
     cursor->at_row =
-        stretch == search->stretch && bucket == bucket_of(cursor->family, search->hash);
+        stretch == search->stretch && cursor->bucket == bucket_of(cursor->family, search->hash);
     return STATUS_OK;
 }
 
+/* Moves to the bucket in the search's partition. One iterator serves all partitions, because making
+ * one costs as much as a seek. */
 static enum status cursor_open(struct step *step, struct row_cursor *cursor)
 {
     const struct key_search *search = step->search;
-    if (search->stretch >= cursor->stretches) {
+    uint16_t bucket = bucket_of(cursor->family, search->hash);
+    bool arrived = search->stretch + 1 == cursor->stretches && cursor->bucket >= bucket;
+    cursor->at_row = arrived && cursor->bucket == bucket;
+    if (arrived || search->stretch >= cursor->stretches) {
         return STATUS_OK;
     }
-    struct key from =
-        key_row(cursor->family, search->stretch, bucket_of(cursor->family, search->hash),
-                search->next_time_ms, search->next_applied);
-    struct key to = key_row(cursor->family, stretch_of(search->cut_position), UINT16_MAX, 0, 0);
-    cursor->iterator = kv_iterate(step->machine->kv, key_slice(&from), key_slice(&to));
+    struct key from = key_row(cursor->family, search->stretch, bucket, search->next_time_ms,
+                              search->next_applied);
+    if (cursor->iterator == NULL) {
+        struct key to = key_row(cursor->family, stretch_of(search->cut_position), UINT16_MAX, 0, 0);
+        cursor->iterator = kv_iterate(step->machine->kv, key_slice(&from), key_slice(&to));
+    } else {
+        kv_iterator_skip(cursor->iterator, key_slice(&from));
+    }
     return cursor_next(step, cursor);
 }
 
@@ -164,8 +172,6 @@ static enum status cursor_open(struct step *step, struct row_cursor *cursor)
 static enum status cursor_close(struct row_cursor *cursor, enum status status)
 {
     enum status closed = cursor->iterator == NULL ? STATUS_OK : kv_iterator_close(cursor->iterator);
-    cursor->iterator = NULL;
-    cursor->at_row = false;
     return closed == STATUS_OK || status == STATUS_CORRUPT ? status : closed;
 }
 
@@ -260,12 +266,6 @@ static enum status search_rows(struct step *step)
     return status;
 }
 
-static enum status search_stretch(struct step *step)
-{
-    enum status status = search_rows(step);
-    return cursor_close(&step->filters, cursor_close(&step->runs, status));
-}
-
 /* Runs one bounded step of the search in the store. Returns STATUS_PENDING if more steps are
  * needed. */
 enum status machine_key_search_run(struct machine *machine, struct key_search *search)
@@ -281,8 +281,8 @@ enum status machine_key_search_run(struct machine *machine, struct key_search *s
     uint32_t oldest = stretch_of(search->cut_position);
     enum status status = STATUS_OK;
     // Check the partition first, because a CUT since the last step may have deleted it.
-    while (search->stretch >= oldest && (status = search_stretch(&step)) == STATUS_OK &&
-           step.more && search->stretch > oldest) {
+    while (search->stretch >= oldest && (status = search_rows(&step)) == STATUS_OK && step.more &&
+           search->stretch > oldest) {
         search->stretch--;
         search->next_time_ms = search->next_applied = UINT64_MAX;
         if (step.left < STRETCH_RUNS) {
@@ -291,6 +291,7 @@ enum status machine_key_search_run(struct machine *machine, struct key_search *s
         }
         step_spend(&step, STRETCH_RUNS);
     }
+    status = cursor_close(&step.filters, cursor_close(&step.runs, status));
     search->phase = status == STATUS_PENDING ? KEY_SEARCH_STORE : KEY_SEARCH_DONE;
     return status;
 }

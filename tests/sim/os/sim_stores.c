@@ -310,6 +310,13 @@ static bool kv_store_iterator_next(struct kv_iterator *base, struct slice *key, 
     return iterator->twin->kind->iterator_next(iterator->twin, key, value);
 }
 
+static void kv_store_iterator_skip(struct kv_iterator *base, struct slice from)
+{
+    struct store_iterator *iterator = (struct store_iterator *)base;
+    iterator->started = false;
+    iterator->twin->kind->iterator_skip(iterator->twin, from);
+}
+
 static enum status kv_store_iterator_close(struct kv_iterator *base)
 {
     struct kv_iterator *twin = ((struct store_iterator *)base)->twin;
@@ -326,6 +333,7 @@ static const struct kv_kind store_kind = {
     .iterate = kv_store_iterate,
     .iterate_frozen = kv_store_iterate_frozen,
     .iterator_next = kv_store_iterator_next,
+    .iterator_skip = kv_store_iterator_skip,
     .iterator_close = kv_store_iterator_close,
 };
 

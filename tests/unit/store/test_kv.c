@@ -73,6 +73,16 @@ static void contract(struct kv *kv)
     assert_walk(kv, "a", "c", "a=1 b=two ");
     assert_walk(kv, "aa", "z", "b=two c= ");
 
+    struct slice key;
+    struct slice value;
+    struct kv_iterator *iterator = kv_iterate(kv, slice_text("a"), slice_text("d"));
+    assert_true(kv_iterator_next(iterator, &key, &value));
+    kv_iterator_skip(iterator, slice_text("bb"));
+    assert_true(kv_iterator_next(iterator, &key, &value) && slice_equals_text(key, "c"));
+    kv_iterator_skip(iterator, slice_text("e"));
+    assert_false(kv_iterator_next(iterator, &key, &value));
+    assert_int_equal(kv_iterator_close(iterator), STATUS_OK);
+
     // In order within a batch: a put after the deletion of its range stays.
     struct kv_batch *batch = kv_batch_new();
     assert_int_equal(kv_batch_size(batch), 0);
