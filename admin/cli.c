@@ -3,6 +3,7 @@
 #include "admin/cli_internal.h"
 #include "admin/cluster/nodes/node_names.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "admin/format/terminal.h"
 #include "admin/format/time_text.h"
 #include "admin/profile.h"
@@ -146,6 +147,20 @@ static const struct cli_command *command_find_named(const char *noun, const char
     return command;
 }
 
+/* A verb that is missing here counts as a change, which is the safe mistake. */
+bool cli_only_reads(const struct cli_command *command)
+{
+    static const char *const verbs[] = {"",        "list",    "show",  "get",       "describe",
+                                        "status",  "query",   "trace", "reconcile", "tail",
+                                        "lite",    "delayed", "usage", "rates",     "plan",
+                                        "remains", "wait",    "ready", "verify",    "settlements"};
+    bool found = false;
+    for (size_t i = 0; i < OUTPUT_COUNT(verbs); i++) {
+        found |= strcmp(command->verb, verbs[i]) == 0;
+    }
+    return found;
+}
+
 /* --- Failures ----------------------------------------------------------------------------- */
 
 static const char *denial_remedy(const struct cli *cli)
@@ -172,6 +187,9 @@ enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *format, 
         va_start(args, format);
         vsnprintf(text, sizeof text, format, args);
         va_end(args);
+    }
+    if (code == CLI_UNREACHABLE && strstr(text, PROGRESS_INTERRUPTED) != NULL) {
+        return code; // No server is at fault.
     }
     utf8_mask_controls(text, strlen(text)); // A remark may quote a client.
     struct buf line = {};
@@ -646,9 +664,13 @@ static enum cli_exit dispatch(struct cli *cli, int argc, char **argv)
         }
     }
     enum cli_exit code = parse(cli, &call, argc, argv);
-    return code != CLI_OK || call.helped ? code
-           : call.command->local         ? execute(cli, &call)
-                                         : execute_connected(cli, &call);
+    if (code != CLI_OK || call.helped) {
+        return code;
+    }
+    progress_begin(cli, call.dry_run || cli_only_reads(call.command));
+    code = call.command->local ? execute(cli, &call) : execute_connected(cli, &call);
+    progress_end(cli);
+    return code;
 }
 
 enum cli_exit cli_main(int argc, char **argv, FILE *out, FILE *err)

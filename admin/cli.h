@@ -133,6 +133,8 @@ struct cli_command {
 
 enum { CLI_OPTIONS_MAX = 512, CLI_FLAGS_MAX = 32 };
 
+bool cli_only_reads(const struct cli_command *command);
+
 /* Run a whole command line. */
 enum cli_exit cli_main(int argc, char **argv, FILE *out, FILE *err);
 

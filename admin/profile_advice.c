@@ -1,6 +1,6 @@
 #include "admin/profile_advice.h"
 
-#include "admin/format/output.h"
+#include "admin/format/terminal.h"
 #include "admin/profile.h"
 #include "common/base/scoped.h"
 
@@ -8,22 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-/* A verb that is missing here counts as a change, which is the safe mistake. */
-static bool only_reads(const struct cli_command *command)
-{
-    static const char *const verbs[] = {
-        "",     "list", "show",    "get",   "describe", "status", "query",   "trace", "reconcile",
-        "tail", "lite", "delayed", "usage", "rates",    "plan",   "remains", "wait",  "ready"};
-    bool found = false;
-    for (size_t i = 0; i < OUTPUT_COUNT(verbs); i++) {
-        found |= strcmp(command->verb, verbs[i]) == 0;
-    }
-    return found;
-}
-
 void profile_tell_used(struct cli *cli, const struct cli_command *command, const char *profile)
 {
-    if (profile != NULL && !only_reads(command) && cli->err != NULL && isatty(fileno(cli->err))) {
+    if (profile != NULL && !cli_only_reads(command) && cli->err != NULL &&
+        isatty(terminal_descriptor(cli->err))) {
         cli_fail(cli, CLI_OK, "using profile %s (%s)", profile, cli->nameservers);
     }
 }

@@ -1,5 +1,6 @@
 #include "admin/bench/bench.h"
 
+#include "admin/format/progress.h"
 #include "common/base/clock.h"
 #include "common/base/random.h"
 #include "common/net/tls.h"
@@ -354,6 +355,7 @@ static void on_tick(uv_timer_t *timer)
             (bench->second_ns - bench->start_ns) / interval_ns &&
         !bench->draining) {
         bench_report_interval(bench, now);
+        progress_note("measured %llu messages", (unsigned long long)bench->total.messages);
     }
     if (now - bench->checked_ns >= CHECK_NS) {
         bench->checked_ns = now;

@@ -1,6 +1,7 @@
 #include "admin/cluster/call.h"
 
 #include "admin/cluster/requests/roll_call.h"
+#include "admin/format/progress.h"
 #include "common/base/arena.h"
 #include "common/base/clock.h"
 #include "common/net/resolver.h"
@@ -71,6 +72,14 @@ static void advise_on_tls(const struct cli *cli, struct raftmq_error *error)
     }
 }
 
+static bool fail_unsent(struct cli_reply *reply, const char *why)
+{
+    cli_reply_close(reply);
+    reply->error = (struct raftmq_error){.status = RAFTMQ_CONNECT_FAILED};
+    snprintf(reply->error.remark, sizeof reply->error.remark, "%s", why);
+    return false;
+}
+
 bool cli_call(struct cli *cli, const char *address, const struct command *request,
               struct cli_reply *reply)
 {
@@ -78,10 +87,7 @@ bool cli_call(struct cli *cli, const char *address, const struct command *reques
     reply->silent = false;
     reply->dropped = false;
     if (cli->deadline_ms != 0 && began_ms > cli->deadline_ms) {
-        cli_reply_close(reply);
-        reply->error = (struct raftmq_error){.status = RAFTMQ_CONNECT_FAILED,
-                                             .remark = "the command ran out of time"};
-        return false;
+        return fail_unsent(reply, "the command ran out of time");
     }
     const struct raftmq_error *silence = roll_call_silence(cli->roll, address);
     if (silence != NULL) {
@@ -90,6 +96,9 @@ bool cli_call(struct cli *cli, const char *address, const struct command *reques
         reply->silent = true;
         note_denial(cli, false, (struct slice){});
         return false;
+    }
+    if (!progress_request(address)) {
+        return fail_unsent(reply, PROGRESS_INTERRUPTED);
     }
     struct arena texts = {};
     struct raftmq_property *fields = arena_array(&texts, request->field_count + 2, sizeof *fields);
@@ -120,6 +129,7 @@ bool cli_call(struct cli *cli, const char *address, const struct command *reques
                           request->body.size, cli->timeout_ms, &reply->response, &reply->error);
     }
     arena_close(&texts);
+    progress_response();
     if (status != RAFTMQ_OK) {
         reply->silent = status == RAFTMQ_TIMED_OUT ||
                         (status == RAFTMQ_CONNECT_FAILED &&

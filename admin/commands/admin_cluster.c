@@ -7,6 +7,7 @@
 #include "admin/findings/diagnosis.h"
 #include "admin/findings/servers/of_floating.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -220,6 +221,7 @@ static enum cli_exit run_status(struct cli *cli, const void *opaque, char **argu
     const struct status_options *options = opaque;
     enum cli_exit code = show_afresh(cli, options, options->watch_s > 0);
     while (options->watch_s > 0) { // Until interrupted.
+        progress_stop();
         sleep((unsigned)options->watch_s);
         code = show_afresh(cli, options, true);
     }

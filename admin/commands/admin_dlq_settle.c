@@ -2,6 +2,7 @@
 #include "admin/cluster/replay.h"
 #include "admin/commands/admin_dlq.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "common/base/clock.h"
 #include "common/remoting/codes.h"
 
@@ -79,6 +80,7 @@ static enum cli_exit handle(struct replay_run *run, const struct letter_queue *q
     run->sent += outcome == REPLAY_SENT;
     run->before += outcome == REPLAY_BEFORE || outcome == REPLAY_SETTLED;
     run->held += outcome == REPLAY_SETTLED;
+    progress_note("replayed %lld dead letters", (long long)run->sent);
     return CLI_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "admin/format/deadline.h"
 #include "admin/format/message_json.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "admin/format/time_text.h"
 #include "common/base/decimal.h"
 #include "common/remoting/codes.h"
@@ -191,6 +192,7 @@ static enum cli_exit decide_all(struct cli *cli, const struct brokers *brokers, 
                 txn_decide(cli, brokers_group(brokers, json_member_word(row, "broker")),
                            json_member_number(row, "position"), action, false, &outcome);
             worst = code == CLI_OK ? worst : code == CLI_UNREACHABLE ? code : CLI_FAILED;
+            progress_note("tried %zu of %zu transactions", i + 1, json_array_size(rows));
         }
         json_object_set_new(row, "result",
                             json_string(outcome != NULL ? json_member_word(outcome, "result")

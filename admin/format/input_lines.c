@@ -37,6 +37,7 @@ static int read_line(struct input_lines *lines, struct buf *line)
     static const char mark[] = "\xEF\xBB\xBF";
     int c = EOF;
     buf_clear(line);
+    flockfile(lines->file);
     while (line->size <= lines->size_max && (c = next_byte(lines)) != EOF && c != '\n' &&
            !(c == '\r' && lines->cr_alone)) {
         buf_put_u8(line, (uint8_t)c);
@@ -46,6 +47,7 @@ static int read_line(struct input_lines *lines, struct buf *line)
             buf_clear(line);
         }
     }
+    funlockfile(lines->file);
     line->size -= c == '\n' && line->size > 0 && line->data[line->size - 1] == '\r';
     return c;
 }

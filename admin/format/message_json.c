@@ -33,8 +33,10 @@ void json_set_body(json_t *json, struct slice body)
         return;
     }
     struct buf hex = {};
+    uint8_t *digits = buf_extend(&hex, 2 * body.size);
     for (size_t i = 0; i < body.size; i++) {
-        buf_printf(&hex, "%02x", body.data[i]);
+        digits[2 * i] = (uint8_t)"0123456789abcdef"[body.data[i] >> 4];
+        digits[2 * i + 1] = (uint8_t)"0123456789abcdef"[body.data[i] & 15];
     }
     json_object_set_new(json, "bodyHex", json_slice(buf_slice(&hex)));
     buf_close(&hex);

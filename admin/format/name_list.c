@@ -346,6 +346,7 @@ enum cli_exit name_list_open(struct cli *cli, FILE *in, const char *column, stru
     struct name_list *opened = mem_alloc(sizeof *opened);
     *opened =
         (struct name_list){.cli = cli, .in = in, .sampling = true, .column = numbered ? number : 0};
+    flockfile(in);
     ASSERT(csv_init(&opened->parser, 0) == 0);
     csv_set_realloc_func(&opened->parser, mem_realloc);
     char separator = '\0'; // No line has one.
@@ -388,6 +389,7 @@ bool name_list_next(struct name_list *list, struct listed_name *name, enum cli_e
 void name_list_close(struct name_list *list)
 {
     if (list != NULL) {
+        funlockfile(list->in);
         csv_free(&list->parser);
         buf_close(&list->sample);
         buf_close(&list->cells);

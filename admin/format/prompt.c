@@ -1,5 +1,7 @@
 #include "admin/format/prompt.h"
 
+#include "admin/format/terminal.h"
+
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -7,7 +9,8 @@
 bool prompt_is_possible(const struct cli *cli)
 {
     if (cli->on_behalf != NULL || cli->results != NULL || cli->err == NULL || cli->json ||
-        !isatty(fileno(cli->out)) || !isatty(STDIN_FILENO) || !isatty(fileno(cli->err))) {
+        !isatty(terminal_descriptor(cli->out)) || !isatty(STDIN_FILENO) ||
+        !isatty(terminal_descriptor(cli->err))) {
         return false;
     }
     // A shell makes a typed command the leader of the terminal's foreground process group. A

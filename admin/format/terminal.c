@@ -16,15 +16,36 @@ static bool is_set(const char *variable)
     return value != NULL && value[0] != '\0';
 }
 
+static struct {
+    FILE *stream;
+    int descriptor;
+} aliases[2];
+
+void terminal_alias(FILE *out, FILE *err, int out_descriptor, int err_descriptor)
+{
+    aliases[0].stream = out;
+    aliases[0].descriptor = out_descriptor;
+    aliases[1].stream = err;
+    aliases[1].descriptor = err_descriptor;
+}
+
+int terminal_descriptor(FILE *out)
+{
+    return out == aliases[0].stream   ? aliases[0].descriptor
+           : out == aliases[1].stream ? aliases[1].descriptor
+                                      : fileno(out);
+}
+
 bool terminal_is_interactive(FILE *out)
 {
-    return !is_set("RAFTMQ_PLAIN_OUTPUT") && isatty(fileno(out));
+    return !is_set("RAFTMQ_PLAIN_OUTPUT") && isatty(terminal_descriptor(out));
 }
 
 size_t terminal_width(FILE *out)
 {
     struct winsize size = {};
-    bool known = terminal_is_interactive(out) && ioctl(fileno(out), TIOCGWINSZ, &size) == 0;
+    bool known =
+        terminal_is_interactive(out) && ioctl(terminal_descriptor(out), TIOCGWINSZ, &size) == 0;
     return known && size.ws_col >= WIDTH_MIN ? size.ws_col : 0;
 }
 

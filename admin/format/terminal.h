@@ -8,6 +8,12 @@
 
 #include <stdio.h>
 
+/* Declares where two streams without a descriptor of their own write to. Before other threads
+ * start. */
+void terminal_alias(FILE *out, FILE *err, int out_descriptor, int err_descriptor);
+/* As fileno(), also for those. */
+int terminal_descriptor(FILE *out);
+
 /* Whether the stream is a terminal, of any size, and nobody has asked for plain output. */
 bool terminal_is_interactive(FILE *out);
 

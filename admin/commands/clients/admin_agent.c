@@ -4,6 +4,7 @@
 #include "admin/agent/grpc_relay.h"
 #include "admin/agent/metrics.h"
 #include "admin/cli.h"
+#include "admin/format/progress.h"
 #include "common/base/process/notify.h"
 #include "common/base/settings/nameserver_list.h"
 #include "common/net/tls.h"
@@ -266,6 +267,7 @@ static enum cli_exit run_agent(struct cli *cli, const void *options, char **argu
     struct process *process = mem_zalloc(sizeof *process);
     enum cli_exit code = CLI_USAGE;
     (void)arguments;
+    progress_stop();
     log_init(&process->log, cli->err, LOG_INFO, "agent");
     process->options = (struct agent_options){.loop = &process->loop,
                                               .log = &process->log,

@@ -1,6 +1,9 @@
 /* raftmq group unsubscribe and prune: remove what nobody reads any more. */
+#include "admin/cluster/metadata/inventory.h"
 #include "admin/cluster/requests/fan_out.h"
+#include "admin/findings/applications/group_state.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "admin/format/prompt.h"
 #include "admin/format/time_text.h"
 #include "common/base/clock.h"
@@ -239,14 +242,35 @@ static enum cli_exit delete_whole(struct cli *cli, const char *group, bool dead_
                : code;
 }
 
+/* Adds the consumer group's figures in all broker groups to `totals`. */
+static enum cli_exit read_totals(struct cli *cli, const char *name, json_t *totals)
+{
+    struct fan_out fan;
+    struct command request;
+    json_auto_t *parts = json_array();
+    command_init_request(&request, REQUEST_RAFTMQ_GROUP_DETAIL, 1);
+    command_add(&request, "consumerGroup", slice_text(name));
+    fan_open(cli, &fan, NULL);
+    FAN_OUT(broker, &fan)
+    {
+        json_auto_t *detail = NULL;
+        fan_note(&fan, ask_if_supported(cli, broker, &request, &detail));
+        json_t *figures = json_object_get(detail, "figures");
+        json_array_append(parts, figures == NULL ? json_null() : figures);
+    }
+    group_state_add_totals(totals, parts);
+    enum cli_exit code = fan_end(&fan, "it may have a consumer");
+    fan_close(&fan);
+    return code;
+}
+
 /* Looks again first, since a consumer may have returned while others were deleted. */
 static enum cli_exit prune(struct cli *cli, const struct tidy_options *options, int64_t cutoff_ms,
                            json_t *row)
 {
     const char *name = json_member_word(row, "group");
-    json_t *group;
-    enum cli_exit code =
-        run_other(cli, (const char *[]){"group", "describe", "--", name, NULL}, &group);
+    json_t *group = json_object();
+    enum cli_exit code = read_totals(cli, name, group);
     bool idle = code == CLI_OK && is_idle(group, cutoff_ms);
     code = idle ? delete_whole(cli, name, options->dead_letters) : code;
     json_object_set_new(row, "result",
@@ -285,6 +309,7 @@ static enum cli_exit run_prune(struct cli *cli, const void *opaque, char **argum
     }
     bool shows = code == CLI_OK;
     for (size_t i = 0; code == CLI_OK && i < json_array_size(rows); i++) {
+        progress_note("done with %zu of %zu idle groups", i, json_array_size(rows));
         code = prune(cli, options, cutoff_ms, json_array_get(rows, i));
     }
     if (shows) {

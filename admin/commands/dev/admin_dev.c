@@ -6,6 +6,7 @@
 #include "admin/commands/dev/dev_settings.h"
 #include "admin/commands/dev/dev_topics.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "admin/format/terminal.h"
 #include "admin/profile_advice.h"
 #include "common/base/clock.h"
@@ -575,6 +576,7 @@ static enum cli_exit run_with(struct cli *cli, struct dev_options options)
 static enum cli_exit run_dev(struct cli *cli, const void *options, char **arguments)
 {
     (void)arguments;
+    progress_stop();
     struct dev_options chosen = *(const struct dev_options *)options;
     chosen.nodes = chosen.nodes != 0 ? chosen.nodes : chosen.container ? 1 : 3;
     if (chosen.publish != NULL && !chosen.container) {

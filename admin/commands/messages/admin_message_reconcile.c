@@ -5,6 +5,7 @@
 #include "admin/cluster/reconcile/join.h"
 #include "admin/cluster/requests/fan_out.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "admin/format/prompt.h"
 #include "admin/format/terminal.h"
 #include "admin/format/time_text.h"
@@ -20,10 +21,11 @@ enum { HELD_MAX = 10000 /* Rows of one table, or of the console's result. */, WO
 
 /* --- Reading ------------------------------------------------------------------------------ */
 
-static bool show_progress(void *err, const char *stage, int64_t done, int64_t total)
+static bool show_progress(void *unused, const char *stage, int64_t done, int64_t total)
 {
-    (void)fprintf(err, total > 0 ? "\r%s %lld of %lld\033[K\r" : "\r%s %lld\033[K\r", stage,
-                  (long long)done, (long long)total);
+    (void)unused;
+    progress_note(total > 0 ? "%s %lld of %lld" : "%s %lld", stage, (long long)done,
+                  (long long)total);
     return true;
 }
 
@@ -56,9 +58,6 @@ static enum cli_exit read_window(struct window *window, struct join *join, struc
         } else {
             window_list(window, report);
         }
-    }
-    if (window->progress->tell == show_progress) {
-        (void)fputs("\033[K", cli->err);
     }
     code = code == CLI_OK ? spool_check(cli, &window->spool) : code;
     code = code == CLI_OK ? spool_check(cli, &report->rows) : code;
@@ -105,9 +104,7 @@ static enum cli_exit make_report(struct cli *cli, const struct reconcile_request
     struct window window = {cli, &scope, .until_ms = INT64_MAX, request->tag, &progress};
     struct name_list *list = NULL;
     struct join *join = NULL;
-    if (progress.tell == NULL && cli->err != NULL && terminal_is_interactive(cli->err)) {
-        progress = (struct progress){show_progress, cli->err, false};
-    }
+    progress.tell = progress.tell != NULL ? progress.tell : show_progress;
     enum cli_exit code = check_request(cli, request, &scope.since_ms, &window.until_ms);
     code = code == CLI_OK && in != NULL ? name_list_open(cli, in, request->column, &list) : code;
     if (code == CLI_OK) {
@@ -421,6 +418,9 @@ static enum cli_exit apply_all(struct cli *cli, json_t *remedies, const json_t *
          at = json_object_iter_next(remedies, at)) {
         bool is_over = worst == CLI_UNREACHABLE || (cli->denial != NULL && cli->denial->told);
         bool is_skipped = false;
+        if (!is_over) {
+            progress_note("tried %zu of %zu remedies", i, json_array_size(rows));
+        }
         enum cli_exit code = is_over ? worst : apply(cli, json_object_iter_key(at), &is_skipped);
         worst = code == CLI_OK ? worst : code == CLI_UNREACHABLE ? code : CLI_FAILED;
         json_object_set_new(json_array_get(rows, i++), "result",

@@ -2,6 +2,7 @@
 #include "admin/cluster/brokers.h"
 #include "admin/format/input_lines.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "admin/format/time_text.h"
 #include "common/base/clock.h"
 #include "common/base/decimal.h"
@@ -313,6 +314,9 @@ static enum cli_exit send_input(struct cli *cli, const struct send_options *opti
         } else if (body.size > 0) {
             code = send(cli, options, deliver_ms, broker, topic, buf_slice(&body));
             empty = false;
+            if (code == CLI_OK && options->lines) {
+                progress_note("sent up to line %zu", lines.number);
+            }
         } else if (!options->lines) {
             code = cli_fail(cli, CLI_USAGE, "no BODY was given and standard input is empty");
         }

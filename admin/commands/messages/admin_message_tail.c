@@ -6,6 +6,7 @@
 #include "admin/cluster/messages/search_limits.h"
 #include "admin/cluster/requests/fan_out.h"
 #include "admin/format/message_json.h"
+#include "admin/format/progress.h"
 #include "common/base/scoped.h"
 #include "common/base/utf8.h"
 #include "common/remoting/body_stats.h"
@@ -335,6 +336,7 @@ static enum cli_exit read_round(struct tail *tail)
 static enum cli_exit follow(struct tail *tail)
 {
     bool whole = json_object_size(tail->cli->missing) == 0;
+    progress_stop();
     while (wants_more(tail) && !search_is_late(tail->deadline_ms)) {
         uv_sleep(whole ? POLL_MS : RETRY_MS);
         // Forget earlier outages, since a broker group that is back catches up in this round.

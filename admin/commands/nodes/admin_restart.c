@@ -5,6 +5,7 @@
 #include "admin/findings/base/survey.h"
 #include "admin/findings/servers/of_record.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "common/base/clock.h"
 #include "common/base/decimal.h"
 #include "common/base/scoped.h"
@@ -133,6 +134,9 @@ static enum cli_exit drain(struct restart *restart, char *id, bool on)
 static enum cli_exit run_command(struct restart *restart, const char *id, const char *address)
 {
     struct cli *cli = restart->cli;
+    if (!progress_give_way()) {
+        return CLI_FAILED;
+    }
     struct slice host = slice_of(address, (size_t)(strrchr(address, ':') - address));
     host = address[0] == '[' ? slice_of(address + 1, host.size - 2) : host;
     char *host_text = mem_copy_text(host);

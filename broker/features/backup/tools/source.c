@@ -1,5 +1,6 @@
 #include "broker/features/backup/tools/source.h"
 
+#include "admin/format/progress.h"
 #include "admin/format/time_text.h"
 #include "broker/host/storage/tree.h"
 #include "common/base/config.h"
@@ -250,6 +251,7 @@ enum cli_exit source_prepare(struct cli *cli, const struct archive_tool_options 
     source->options = options;
     source->call.canceled = &interrupted;
     log_init(&source->log, stderr, LOG_ERROR, "raftmq");
+    progress_note("reading the archive");
     enum cli_exit code = read_options(source);
     return code == CLI_OK ? open_archive(source) : code;
 }

@@ -1,5 +1,6 @@
 /* Implements `raftmq backup delete`, which first checks that no running cluster or later backup
  * needs the objects. */
+#include "admin/format/progress.h"
 #include "broker/features/backup/io/restore/restored_state.h"
 #include "broker/features/backup/tools/source.h"
 #include "broker/features/tiering/state/packs.h"
@@ -167,6 +168,7 @@ static enum cli_exit remove_named(struct backup_source *source, const char *id)
     for (size_t i = 0; i < source->count && code == CLI_OK; i++) {
         const struct backup_place *place = &source->signatures[i].place;
         ASSERT(source->options->yes && !source->cli->dry_run);
+        progress_note("deleting backup %zu of %zu", i + 1, source->count);
         code = source_fail(source, place->group.text,
                            backup_remove_lineage(source->archive, &source->call, place));
     }

@@ -5,6 +5,7 @@
  * An object's plain bytes stay the same, so readers notice nothing. An object that the leader
  * deletes at the same moment comes back unreferenced, and that leader or the next one deletes it
  * again. */
+#include "admin/format/progress.h"
 #include "broker/features/backup/tools/source.h"
 #include "common/archive/archive_keys.h"
 
@@ -87,6 +88,7 @@ static enum status rekey_below(struct rekeying *rekeying, const char *prefix)
         const char *key = (const char *)keys.data + at;
         status = rekey_object(rekeying, key);
         at += strlen(key) + 1;
+        progress_note("%s: %lld objects", rekeying->group, (long long)rekeying->objects);
     }
     buf_close(&keys);
     return status;

@@ -1,6 +1,7 @@
 /* Implements `raftmq restore cluster`, which shows a plan, or fills this node's data directory
  * according to a plan. */
 #include "admin/format/fork_notice.h"
+#include "admin/format/progress.h"
 #include "broker/features/backup/io/restore/restored_replica.h"
 #include "broker/features/backup/tools/data_root.h"
 #include "broker/features/backup/tools/live_group.h"
@@ -171,6 +172,7 @@ static enum cli_exit restore_node(struct backup_source *source, const struct res
                                           .now_ms = clock_wall_ms(clock_system())};
         const struct planned_group *group = restore_plan_find(plan, restore.group->name.text);
         restore.late = group != NULL && group->late;
+        progress_note("restoring replica %zu of %zu", i + 1, replicas->count);
         code = group == NULL ? CLI_OK : restore_group(source, &root, &restore, group, rows);
     }
     const struct restored_from mark = {epoch_of(plan->term), source->signatures[0].cluster_id};

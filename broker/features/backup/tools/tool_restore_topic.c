@@ -1,6 +1,7 @@
 /* Implements `raftmq restore topic`: it finds each broker group's part of the topic in the backups,
  * and then copies all parts into a new topic of a running cluster. */
 #include "admin/cluster/metadata/topic_places.h"
+#include "admin/format/progress.h"
 #include "broker/features/backup/tools/running_cluster.h"
 #include "broker/features/backup/tools/topic_refill.h"
 #include "broker/features/lite/state/lmq_feeds.h"
@@ -417,6 +418,8 @@ static enum cli_exit copy_parts(struct topic_restore *restore)
         for (size_t i = 0; i < restore->count && code == CLI_OK; i++) {
             struct topic_part *part = &restore->parts[i];
             if (part->topic != NULL) {
+                progress_note("step %d of %d, in broker group %zu of %zu", step + 1, STEP_COUNT,
+                              i + 1, restore->count);
                 code = take_step(source, part, step);
             }
         }

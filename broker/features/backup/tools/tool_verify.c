@@ -1,4 +1,5 @@
 /* Implements `raftmq backup verify`, which reads every object and builds each group's state. */
+#include "admin/format/progress.h"
 #include "broker/features/backup/io/restore/restored_state.h"
 #include "broker/features/backup/tools/restore_plan.h"
 #include "broker/features/tiering/requests/history_walk.h"
@@ -297,6 +298,7 @@ static enum cli_exit verify_groups(struct backup_source *source, json_t *rows,
     for (size_t i = 0; code == CLI_OK && i < source->count; i++) {
         const struct signature *signature = &source->signatures[i];
         // Verify the backups of retired groups too, since their topics can still be restored.
+        progress_note("verifying backup %zu of %zu", i + 1, source->count);
         if (!is_metadata(signature) && (signature->began_ms <= source->time_ms ||
                                         group_existed(source, topology, signature))) {
             code = verify_group(source, signature, NULL, rows, fault_count);

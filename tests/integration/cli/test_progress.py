@@ -1,0 +1,105 @@
+"""A slow command shows its progress on a terminal, and says what it has done if interrupted."""
+
+import contextlib
+import json
+import os
+import pty
+import re
+import select
+import signal
+import socket
+import subprocess
+import termios
+
+import pytest
+
+from tests.testkit.cli.terminal import CLI, on_terminal
+from tests.testkit.clients.operations import call
+from tests.testkit.cluster import wait_for
+from tests.testkit.clusters.web import commit_offset
+from tests.testkit.codes import Request
+
+
+@pytest.fixture
+def silent():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(60)
+        yield server, f"127.0.0.1:{server.getsockname()[1]}"
+
+
+@contextlib.contextmanager
+def start(*words, stdin=None, output=subprocess.PIPE):
+    with subprocess.Popen([CLI, *words], text=True, stdin=stdin, stdout=output,
+                          stderr=output) as command:
+        try:
+            yield command
+        finally:
+            command.kill()
+
+
+def test_a_terminal_shows_whom_it_waits_for_and_then_only_the_result(silent):
+    shown = on_terminal("topic", "list", "-n", silent[1], "-t", "4s")
+    assert re.search(r"\r\d+ s: working; waiting for a nameserver\033\[K\r", shown)
+    assert shown.rpartition("\r")[2].startswith("\033[Kraftmq: no nameserver responds")
+
+
+@pytest.mark.parametrize("options", [{"columns": 0}, {"RAFTMQ_PLAIN_OUTPUT": "1"}])
+def test_a_script_gets_no_progress(silent, options):
+    shown = on_terminal("topic", "list", "-n", silent[1], "-t", "3s", **options)
+    assert shown.startswith("raftmq: no nameserver responds")
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.parametrize(("line", "said"), [
+    ("doctor", "nothing was changed"), ("topic delete T --dry-run", "nothing was changed"),
+    ("topic delete T", "a request may still take effect at a nameserver")])
+def test_an_interrupt_ends_a_wait_by_its_signal(silent, number, line, said):
+    server, address = silent
+    with start(*line.split(), "-n", address, "-t", "10m") as command, server.accept()[0]:
+        command.send_signal(number)
+        assert command.communicate(timeout=60) == ("", f"raftmq: interrupted; {said}\n")
+    assert command.returncode == -number
+
+
+def test_an_interrupted_prune_lists_what_it_has_deleted(start_cluster):
+    cluster = start_cluster(nodes=1, groups=1)
+    cluster.create_topic("Orders", 1)
+    names = {f"idle-{number:03}" for number in range(300)}
+    with cluster.open(cluster.address(cluster.wait_leader("broker-a"), "broker-a")) as broker:
+        for name in names:
+            call(broker, Request.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, {"groupName": name})
+            commit_offset(broker, name, "Orders", 0)
+
+    def listed(*words):
+        return {row["group"] for row in json.loads(cluster.cli("group", *words, "-ojson"))}
+
+    wait_for("idle groups", lambda: listed("prune", "--idle", "1s", "--dry-run") == names)
+    with start("group", "prune", "--idle", "1s", "--yes", "-ojson", "-n", cluster.namesrv) as prune:
+        while listed("list") == names:
+            assert prune.poll() is None
+        prune.send_signal(signal.SIGINT)
+        out, err = prune.communicate(timeout=60)
+    done = re.fullmatch(r"raftmq: interrupted; done with (\d+) of 300 idle groups\n", err)
+    deleted = {row["group"] for row in json.loads(out) if row.get("result") == "deleted"}
+    assert done, err
+    assert len(deleted) - int(done[1]) in (0, 1)
+    assert listed("list") == names - deleted != set()
+    cluster.cli("group", "prune", "--idle", "1s", "--yes")
+    assert listed("list") == set()
+
+
+def test_typing_is_not_overwritten(start_cluster):
+    cluster = start_cluster(nodes=1, groups=1)
+    cluster.create_topic("Orders", 1)
+    ours, theirs = pty.openpty()
+    termios.tcsetwinsize(theirs, (24, 80))
+    with start("message", "send", "Orders", "--lines", "-n", cluster.namesrv, stdin=theirs,
+               output=theirs) as send:
+        os.close(theirs)
+        assert select.select([ours], [], [], 4)[0] == []  # Twice the time before any progress.
+        os.write(ours, b"paid\n")
+        wait_for("the message", lambda: "paid" in cluster.cli("message", "tail", "Orders"))
+        send.send_signal(signal.SIGINT)
+        send.wait(60)
+    assert b"raftmq: interrupted; sent up to line 1" in os.read(ours, 4096)
+    os.close(ours)
