@@ -14,7 +14,6 @@ import dataclasses
 import hashlib
 import os
 import signal
-import socket
 import subprocess
 import sys
 import time
@@ -70,8 +69,7 @@ def selected(options: argparse.Namespace) -> list[tuple[str, str]]:
 
 
 def prepare(wanted: list[tuple[str, str]]) -> None:
-    """Builds and downloads, and then runs this script again in a network namespace, because
-    RocketMQ's replication and proxy ports listen on all interfaces."""
+    """Builds and downloads, and then runs this script again in a network namespace."""
     output("cmake", "--preset", "release")
     if Path(BINARIES).resolve() != RELEASE.resolve():
         sys.exit("the results are those of this tree's release build; unset RAFTMQ_BIN")
@@ -79,12 +77,7 @@ def prepare(wanted: list[tuple[str, str]]) -> None:
     for library in {library for name, system in wanted
                     for library in cells.libraries(WORKLOADS[name], system)}:
         jars.install(library)
-    if any(name != "lo" for _, name in socket.if_nameindex()):
-        user = ["--map-root-user"] if os.geteuid() else []
-        os.execvpe("unshare", ["unshare", "--net", *user, "sh", "-c",
-                               'ip link set lo up && exec "$@"', "sh", sys.executable,
-                               *sys.orig_argv[1:]],
-                   {**os.environ, INSIDE: "1"})
+    machine.isolate(**{INSIDE: "1"})
 
 
 def identify(folder: str) -> dict[str, Any]:

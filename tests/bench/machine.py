@@ -7,6 +7,8 @@ import mmap
 import os
 import platform
 import re
+import socket
+import sys
 import tempfile
 import time
 from collections.abc import Collection, Iterator
@@ -80,6 +82,16 @@ def private_megabytes(pid: int) -> float:
 def compiler_seconds(pid: int) -> float:
     return sum(thread.user + thread.kernel for _, thread in tasks(f"/proc/{pid}/task")
                if "CompilerThre" in thread.name)
+
+
+def isolate(**variables: str) -> None:
+    """Runs this script again in a network namespace, unless it is in one. RocketMQ's replication
+    and proxy ports listen on all interfaces."""
+    if any(name != "lo" for _, name in socket.if_nameindex()):
+        user = ["--map-root-user"] if os.geteuid() else []
+        os.execvpe("unshare", ["unshare", "--net", *user, "sh", "-c",
+                               'ip link set lo up && exec "$@"', "sh", sys.executable,
+                               *sys.orig_argv[1:]], {**os.environ, **variables})
 
 
 def context_switches() -> int:

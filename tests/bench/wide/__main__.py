@@ -16,7 +16,7 @@ import re
 import sys
 from pathlib import Path
 
-from tests.bench import jars
+from tests.bench import jars, machine
 from tests.bench.wide import driver, loads, operations, sites, stock, table
 from tests.bench.wide.rows import Row, Turn
 from tests.testkit.cluster import BINARIES
@@ -41,20 +41,16 @@ def attempt(row: Row, turn: Turn) -> dict[str, float] | str:
 
 
 def measure(options: argparse.Namespace, site: sites.Site, rows: list[Row], path: Path) -> None:
-    """A first pass, which is not kept, lets the JVMs compile."""
     results, usual = read(path), stock.Sizes.drawn(options.seed)
-    for scale, sizes in ("warm-up", usual), (table.USUAL, usual), (table.LARGE, usual.times(10)):
+    for scale, sizes in (table.USUAL, usual), (table.LARGE, usual.times(10)):
         if scale not in options.scales:
             continue
         stock.fill(site, sizes)
         for row in rows:
-            if scale == "warm-up" and not row.on_apache:
-                continue
             result = attempt(row, Turn(site, sizes, options.seconds))
             print(f"{path.stem}, {scale}: {row.name}: {result}", file=sys.stderr, flush=True)
-            if scale != "warm-up":
-                results.setdefault(row.name, {})[scale] = result
-                path.write_text(json.dumps(results, indent=1))
+            results.setdefault(row.name, {})[scale] = result
+            path.write_text(json.dumps(results, indent=1))
 
 
 def main() -> None:
@@ -64,8 +60,8 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=1, help="draws the sizes (1)")
     parser.add_argument("-s", "--systems", nargs="+", choices=SYSTEMS, default=SYSTEMS)
     parser.add_argument("-k", "--rows", default="", metavar="PATTERN", help="only these rows")
-    parser.add_argument("--scales", nargs="+", choices=("warm-up", table.USUAL, table.LARGE),
-                        default=("warm-up", table.USUAL, table.LARGE))
+    parser.add_argument("--scales", nargs="+", choices=(table.USUAL, table.LARGE),
+                        default=(table.USUAL, table.LARGE))
     parser.add_argument("--seconds", type=float, default=2, help="of each of three windows (2)")
     parser.add_argument("--broker", default=BINARIES, metavar="FOLDER", help="of raftmq-broker")
     parser.add_argument("--print", action="store_true", help="only print the kept results")
@@ -76,6 +72,9 @@ def main() -> None:
         parser.error(f"no row matches {options.rows}")
     for system in () if options.print else options.systems:
         ours, class_path = system == "raftmq", driver.install()
+        if "apache" in options.systems:
+            jars.install(jars.PROXY)
+            machine.isolate()
         with (sites.raftmq(options.groups, class_path, options.broker) if ours
               else sites.apache(options.groups, class_path)) as site:
             measure(options, site, [row for row in chosen if ours or row.on_apache],

@@ -21,20 +21,21 @@ TYPED = {"fifo", "priority", "lite", "transaction", "delay"}
 SERIALS = itertools.count()
 FIRST_RESULT_SECONDS = 90
 
-# Title, interfaces, the driver's kind of load, threads, and any pace and body size.
+# Title, interfaces, the driver's kind of load, threads, and any pace and body size. The busy loads
+# come first, since a JVM compiles only what it runs often.
 LOADS = [
-    ("One sender", BOTH, "send", 1), ("32 senders", BOTH, "send", 32),
-    ("Batches of 32", (REMOTING,), "batch", 8),
-    ("Bodies of 128 KiB", BOTH, "send", 8, 150, MIB // 8),
-    ("Bodies of 2 MiB", BOTH, "send", 4, 10, 2 * MIB),
+    ("32 senders", BOTH, "send", 32),
     ("Delayed messages", BOTH, "delay", 32), ("Recalls", BOTH, "recall", 32),
     ("Transactions", BOTH, "transaction", 32), ("Push consumer", BOTH, "push", 32),
     ("Pop consumer", BOTH, "pop", 32), ("Tag filter", BOTH, "tag", 32),
     ("SQL92 filter", BOTH, "sql", 32), ("FIFO", BOTH, "fifo", 32),
-    ("Retries", BOTH, "retry", 8, 300), ("Priority", (GRPC,), "priority", 32),
+    ("Retries", BOTH, "retry", 8, 200), ("Priority", (GRPC,), "priority", 32),
     ("Lite topics", (GRPC,), "lite", 32), ("Request and reply", (REMOTING,), "request", 32),
     ("Reading a backlog", (REMOTING,), "backlog", 8), ("Look-up by key", (REMOTING,), "key", 8),
     ("Look-up by offset id", (REMOTING,), "id", 8), ("Offset by time", (REMOTING,), "time", 8),
+    ("One sender", BOTH, "send", 1), ("Batches of 32", (REMOTING,), "batch", 8),
+    ("Bodies of 128 KiB", BOTH, "send", 8, 50, MIB // 8),
+    ("Bodies of 2 MiB", BOTH, "send", 4, 4, 2 * MIB),
 ]
 
 
@@ -44,7 +45,7 @@ def create(turn: Turn, interface: str, kind: str) -> tuple[str, str]:
     topic = stock.TOPIC if kind in READS else name
     if kind not in READS:
         typed = "delay" if kind == "recall" else kind
-        site.cli("topic", "create", topic, "-q", str(stock.QUEUES), *(
+        site.create_topic(topic, "-q", str(stock.QUEUES), *(
             ["--type", typed if typed in TYPED else "normal"] if interface == GRPC else []))
     site.cli("group", "create", name, *["--orderly"] * (kind in ("fifo", "lite")),
              *["-A", f"+lite.bind.topic={topic}"] * (kind == "lite"))
@@ -88,13 +89,20 @@ def library(title: str, verb: str) -> Row:
     """`raftmq bench` is libraftmq's application. Its own CPU time is left out."""
     def measure(turn: Turn) -> timing.Figures:
         site, reads = turn.site, verb in ("pull", "pop")
-        topic, group = create(turn, REMOTING, "backlog" if reads else verb)
-        used = site.cpu_seconds()
-        result = json.loads(site.cli(
-            "bench", verb, "-T", topic, "-g", group, "-s", str(round(turn.seconds * 2)), "-ojson",
-            *([] if reads else ["-w", "0", "-d", "16", "-S", str(turn.sizes.body)])))
-        return timing.Figures(result["messagesPerSecond"],
-                              (site.cpu_seconds() - used) * 1e6 / result["messages"])
+        figures = []
+
+        def work() -> int:
+            topic, group = create(turn, REMOTING, "backlog" if reads else verb)
+            used = site.cpu_seconds()
+            result = json.loads(site.cli(
+                "bench", verb, "-T", topic, "-g", group, "-s", str(round(turn.seconds * 2)),
+                "-ojson", *([] if reads else ["-w", "0", "-d", "16", "-S", str(turn.sizes.body)])))
+            figures.append(timing.Figures(result["messagesPerSecond"],
+                                          (site.cpu_seconds() - used) * 1e6 / result["messages"]))
+            return int(result["messages"])
+
+        timing.warm_up(site, work)
+        return figures[-1]
 
     return Row(title, "libraftmq", measure, on_apache=True)
 

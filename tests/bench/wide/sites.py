@@ -11,8 +11,9 @@ from tests.bench.apache_system import FullApache
 from tests.bench.systems import CLI, discard, wait_ready
 from tests.bench.wide.driver import Driver, Failed
 from tests.integration.remoting import Connection
-from tests.testkit.cluster import GRPC_SETTINGS, Cluster
+from tests.testkit.cluster import GRPC_SETTINGS, Cluster, wait_for
 from tests.testkit.clusters.secured import secret_of
+from tests.testkit.codes import Request
 
 # Features that are off by default.
 FEATURES = {"recallMessageEnable": "true"}
@@ -25,7 +26,7 @@ REQUEST_SECONDS = 120
 class Site:
     brokers: list[str]
     connect: Callable[[str], Connection]  # To a broker group's leader.
-    options: list[str]  # With which the CLI reaches it.
+    options: list[str]  # With which the CLI reaches it: first -n and the nameserver.
     pids: list[int]
     driver: Driver
     cluster: Cluster | None = None  # If it is raftmq.
@@ -36,6 +37,17 @@ class Site:
         if done.returncode not in (0, 5):  # 5 reports findings.
             raise Failed(done.stderr)
         return done.stdout
+
+    def create_topic(self, topic: str, *options: str) -> None:
+        """RocketMQ registers a topic only after it has responded."""
+        def is_routed() -> bool:
+            with Connection(self.options[1], REQUEST_SECONDS) as nameserver:
+                route = nameserver.invoke(Request.GET_ROUTEINFO_BY_TOPIC, {"topic": topic},
+                                          expect=None)
+            return bool(route.body.count(b"writeQueueNums") == len(self.brokers))
+
+        self.cli("topic", "create", topic, *options)
+        wait_for(f"the route of {topic}", is_routed, REQUEST_SECONDS)
 
     def cpu_seconds(self) -> float:
         return machine.cpu_seconds(self.pids)

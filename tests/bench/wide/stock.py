@@ -46,7 +46,11 @@ def put_names(site: Site, sizes: Sizes) -> None:
 
     for name in site.brokers:
         with site.connect(name) as broker:
-            for some in itertools.batched(range(sizes.topics), LIST_MAX, strict=False):
+            # RocketMQ drops the whole list if it has one of them already.
+            known = call(broker, Request.GET_ALL_TOPIC_CONFIG).body
+            for some in itertools.batched((number for number in range(sizes.topics)
+                                           if b'"topic-%d"' % number not in known),
+                                          LIST_MAX, strict=False):
                 call(broker, Request.UPDATE_AND_CREATE_TOPIC_LIST, {"topicConfigList": [
                     {"topicName": f"topic-{number}", "readQueueNums": QUEUES,
                      "writeQueueNums": QUEUES, "perm": 6} for number in some]})
@@ -65,7 +69,7 @@ def put_names(site: Site, sizes: Sizes) -> None:
 
 def fill(site: Site, sizes: Sizes) -> None:
     """Adds what the site lacks of these sizes."""
-    site.cli("topic", "create", TOPIC, "-q", str(QUEUES))
+    site.create_topic(TOPIC, "-q", str(QUEUES))
     put_names(site, sizes)
     site.driver("stock", TOPIC, sizes.messages, sizes.delays, sizes.body)
     if site.cluster:  # Only raftmq lists them, and a repeated one is stored once.
