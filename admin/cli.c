@@ -188,9 +188,6 @@ enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *format, 
         vsnprintf(text, sizeof text, format, args);
         va_end(args);
     }
-    if (code == CLI_UNREACHABLE && strstr(text, PROGRESS_INTERRUPTED) != NULL) {
-        return code; // No server is at fault.
-    }
     utf8_mask_controls(text, strlen(text)); // A remark may quote a client.
     struct buf line = {};
     buf_printf(&line, "raftmq: %s", text);

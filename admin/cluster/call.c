@@ -72,14 +72,6 @@ static void advise_on_tls(const struct cli *cli, struct raftmq_error *error)
     }
 }
 
-static bool fail_unsent(struct cli_reply *reply, const char *why)
-{
-    cli_reply_close(reply);
-    reply->error = (struct raftmq_error){.status = RAFTMQ_CONNECT_FAILED};
-    snprintf(reply->error.remark, sizeof reply->error.remark, "%s", why);
-    return false;
-}
-
 bool cli_call(struct cli *cli, const char *address, const struct command *request,
               struct cli_reply *reply)
 {
@@ -87,7 +79,10 @@ bool cli_call(struct cli *cli, const char *address, const struct command *reques
     reply->silent = false;
     reply->dropped = false;
     if (cli->deadline_ms != 0 && began_ms > cli->deadline_ms) {
-        return fail_unsent(reply, "the command ran out of time");
+        cli_reply_close(reply);
+        reply->error = (struct raftmq_error){.status = RAFTMQ_CONNECT_FAILED,
+                                             .remark = "the command ran out of time"};
+        return false;
     }
     const struct raftmq_error *silence = roll_call_silence(cli->roll, address);
     if (silence != NULL) {
@@ -97,9 +92,7 @@ bool cli_call(struct cli *cli, const char *address, const struct command *reques
         note_denial(cli, false, (struct slice){});
         return false;
     }
-    if (!progress_request(address)) {
-        return fail_unsent(reply, PROGRESS_INTERRUPTED);
-    }
+    progress_request(address);
     struct arena texts = {};
     struct raftmq_property *fields = arena_array(&texts, request->field_count + 2, sizeof *fields);
     for (uint32_t i = 0; i < request->field_count; i++) {

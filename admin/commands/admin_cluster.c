@@ -221,7 +221,7 @@ static enum cli_exit run_status(struct cli *cli, const void *opaque, char **argu
     const struct status_options *options = opaque;
     enum cli_exit code = show_afresh(cli, options, options->watch_s > 0);
     while (options->watch_s > 0) { // Until interrupted.
-        progress_stop();
+        progress_end(cli);
         sleep((unsigned)options->watch_s);
         code = show_afresh(cli, options, true);
     }

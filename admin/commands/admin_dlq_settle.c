@@ -249,6 +249,7 @@ enum cli_exit run_dlq_discard(struct cli *cli, const void *options, char **argum
         int64_t offset;
         struct letter_queue *queue = letter_queue_named(&queues, *at, &offset);
         code = discard_one(cli, queue, offset, *at, rows);
+        progress_note("done with the first %zu letters", json_array_size(rows));
     }
     output_changes(cli, rows, columns, OUTPUT_COUNT(columns));
     if (code == CLI_OK && !cli->dry_run) {
@@ -325,6 +326,7 @@ enum cli_exit run_dlq_purge(struct cli *cli, const void *opaque, char **argument
     fan_open(cli, &fan, options->broker);
     enum cli_exit code = letter_queues_find(cli, &fan, arguments[0], &queues);
     for (size_t i = 0; code == CLI_OK && i < queues.count; i++) {
+        progress_note("purged %zu of %zu queues", i, queues.count);
         code = purge_queue(cli, &queues.queues[i], options, rows);
     }
     bool any = json_array_size(rows) > 0;

@@ -7,6 +7,7 @@
 #include "admin/commands/topics/admin_topic_list.h"
 #include "admin/commands/topics/topic_expiry.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "admin/format/time_text.h"
 #include "common/base/settings/config_syntax.h"
 #include "common/remoting/attributes/reserve_time.h"
@@ -403,6 +404,7 @@ static enum cli_exit create_all(struct cli *cli, const struct create_options *op
             cli_fail(cli, CLI_OK, "the command failed for topic %s", names[i]);
         }
         worst = code != CLI_OK && worst != CLI_FAILED ? code : worst;
+        progress_note("tried the topics up to %s", names[i]);
     }
     bool expires = false;
     for (size_t i = 0; i < json_array_size(rows); i++) {

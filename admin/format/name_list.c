@@ -65,11 +65,13 @@ static int next_byte(struct name_list *list)
 static bool read_line(struct name_list *list)
 {
     struct buf *line = &list->line;
-    int c;
+    int c = EOF;
     buf_clear(line);
+    flockfile(list->in);
     while (line->size <= ROW_MAX && (c = next_byte(list)) != EOF && c != '\n') {
         buf_put_u8(line, (uint8_t)c);
     }
+    funlockfile(list->in);
     bool found = c != EOF || line->size > 0;
     // Concatenated files have byte order marks in the middle.
     buf_consume(line, slice_starts_with(buf_slice(line), "\xEF\xBB\xBF") ? 3 : 0);
@@ -346,7 +348,6 @@ enum cli_exit name_list_open(struct cli *cli, FILE *in, const char *column, stru
     struct name_list *opened = mem_alloc(sizeof *opened);
     *opened =
         (struct name_list){.cli = cli, .in = in, .sampling = true, .column = numbered ? number : 0};
-    flockfile(in);
     ASSERT(csv_init(&opened->parser, 0) == 0);
     csv_set_realloc_func(&opened->parser, mem_realloc);
     char separator = '\0'; // No line has one.
@@ -389,7 +390,6 @@ bool name_list_next(struct name_list *list, struct listed_name *name, enum cli_e
 void name_list_close(struct name_list *list)
 {
     if (list != NULL) {
-        funlockfile(list->in);
         csv_free(&list->parser);
         buf_close(&list->sample);
         buf_close(&list->cells);

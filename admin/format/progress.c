@@ -11,7 +11,13 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
-enum { QUIET_MS = 2000, REDRAW_MS = 250, SLOW_REQUEST_MS = 1000, GRACE_MS = 1000, TEXT_SIZE = 512 };
+enum {
+    QUIET_MS = 2000,
+    REDRAW_MS = 250,
+    SLOW_REQUEST_MS = 1000,
+    RESPONSE_MS = 100, /* After an interrupt, for the request that is under way. */
+    TEXT_SIZE = 512,
+};
 
 static const int signals[] = {SIGINT, SIGTERM};
 
@@ -53,11 +59,11 @@ static void erase(void)
     pthread_mutex_unlock(&state.lock);
 }
 
-/* Whoever reads stdin holds its lock. */
-static bool awaits_typing(void)
+/* Whoever reads stdin holds its lock. Someone may be typing, also into a program before a pipe. */
+static bool awaits_input(void)
 {
     if (ftrylockfile(stdin) != 0) {
-        return isatty(STDIN_FILENO);
+        return true;
     }
     funlockfile(stdin);
     return false;
@@ -69,7 +75,7 @@ static void draw(void)
     char text[TEXT_SIZE];
     pid_t foreground = tcgetpgrp(fileno(state.err));
     size_t width = terminal_width(state.err);
-    if (width == 0 || (foreground > 0 && foreground != getpgrp()) || awaits_typing()) {
+    if (width == 0 || (foreground > 0 && foreground != getpgrp()) || awaits_input()) {
         return;
     }
     pthread_mutex_lock(&state.lock);
@@ -102,14 +108,29 @@ static FILE *erasing(FILE *stream, int buffering)
 
 /* --- Interrupts --------------------------------------------------------------------------- */
 
+static void on_alarm(int number)
+{
+    (void)number;
+    kill(getpid(), state.signal);
+}
+
 static void on_signal(int number)
 {
     state.signal = number;
-    alarm(3 * GRACE_MS / 1000); // The report blocks if nobody reads the output.
+    (void)signal(SIGALRM, on_alarm); // The report blocks if nobody reads the output.
+    alarm(1);
     sem_post(&state.wake);
 }
 
-[[noreturn]] static void end_by_signal(void)
+/* Stops the calling thread for good after an interrupt. */
+static void yield_to_interrupt(void)
+{
+    while (state.signal != 0) {
+        pause();
+    }
+}
+
+static void report_interrupt(void)
 {
     char text[TEXT_SIZE];
     (void)fflush(state.erasing_out != NULL ? state.erasing_out : state.out);
@@ -117,33 +138,27 @@ static void on_signal(int number)
     pthread_mutex_lock(&state.lock);
     bool unanswered = !state.only_reads && state.asked_ms != 0;
     (void)snprintf(text, sizeof text, "%s%s%s%s%s", state.note[0] != '\0' ? "; " : "", state.note,
-                   state.only_reads ? "; nothing was changed" : "",
+                   state.only_reads ? "; this command has changed nothing" : "",
                    unanswered ? "; a request may still take effect at " : "",
                    unanswered ? state.address : "");
     utf8_mask_controls(text, strlen(text));
     (void)fprintf(state.err, "raftmq: interrupted%s\n",
                   text[0] != '\0' ? text : "; what it has done so far stays");
-    (void)kill(getpid(), state.signal);
-    for (;;) {
-        pause();
-    }
 }
 
 static void *watch(void *unused)
 {
-    for (uint64_t end_ms = 0; state.watching;) {
+    while (state.watching && state.signal == 0) {
+        draw();
         uint64_t until_ms = now_ms() + REDRAW_MS;
         sem_clockwait(
             &state.wake, CLOCK_MONOTONIC,
             &(struct timespec){(time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000});
-        if (state.signal == 0) {
-            draw();
-            continue;
-        }
-        end_ms = end_ms != 0 ? end_ms : now_ms() + GRACE_MS;
-        if (state.only_reads || now_ms() >= end_ms || awaits_typing()) {
-            end_by_signal();
-        }
+    }
+    if (state.signal != 0) {
+        usleep(RESPONSE_MS * 1000);
+        report_interrupt();
+        kill(getpid(), state.signal);
     }
     return unused;
 }
@@ -175,7 +190,8 @@ void progress_begin(struct cli *cli, bool only_reads)
     }
 }
 
-void progress_stop(void)
+/* The replaced streams stay open, since copies of `cli` may have them. */
+void progress_end(struct cli *cli)
 {
     if (!atomic_exchange(&state.watching, false)) {
         return;
@@ -185,21 +201,8 @@ void progress_stop(void)
     }
     sem_post(&state.wake);
     pthread_join(state.watcher, NULL);
-    if (state.signal != 0) {
-        end_by_signal();
-    }
+    (void)fflush(state.erasing_out != NULL ? state.erasing_out : state.err);
     erase();
-}
-
-void progress_end(struct cli *cli)
-{
-    progress_stop();
-    if (state.erasing_out != NULL) {
-        (void)fclose(state.erasing_out);
-        (void)fclose(state.erasing_err);
-        terminal_alias(NULL, NULL, -1, -1);
-    }
-    state.erasing_out = state.erasing_err = NULL;
     cli->out = state.out;
     cli->err = state.err;
 }
@@ -218,23 +221,18 @@ void progress_note(const char *format, ...)
     va_end(arguments);
 }
 
-bool progress_request(const char *address)
+void progress_request(const char *address)
 {
     if (!state.watching) {
-        return true;
+        return;
     }
+    yield_to_interrupt();
     pthread_mutex_lock(&state.lock);
-    bool goes_on = state.signal == 0;
     (void)snprintf(state.address, sizeof state.address, "%s",
                    address != NULL ? address : "a nameserver");
-    state.asked_ms = goes_on ? now_ms() : 0;
+    state.asked_ms = now_ms();
     state.busy = true;
     pthread_mutex_unlock(&state.lock);
-    // A command that only reads would take the failure for an outage, and report false findings.
-    while (!goes_on && state.only_reads) {
-        pause();
-    }
-    return goes_on;
 }
 
 void progress_response(void)
@@ -246,8 +244,8 @@ void progress_response(void)
     }
 }
 
-bool progress_give_way(void)
+void progress_give_way(void)
 {
     erase();
-    return state.signal == 0;
+    yield_to_interrupt();
 }

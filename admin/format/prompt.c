@@ -1,5 +1,6 @@
 #include "admin/format/prompt.h"
 
+#include "admin/format/progress.h"
 #include "admin/format/terminal.h"
 
 #include <string.h>
@@ -22,9 +23,11 @@ bool prompt_is_possible(const struct cli *cli)
 enum cli_exit prompt_go_on(struct cli *cli)
 {
     char answer[16] = "";
+    progress_note("nothing was changed");
     fprintf(cli->err, "Go on? [y/N] ");
     fflush(cli->err);
     bool agreed = fgets(answer, sizeof answer, stdin) != NULL &&
                   (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0);
+    progress_note("%s", "");
     return agreed ? CLI_OK : cli_fail(cli, CLI_FAILED, "nothing was changed");
 }

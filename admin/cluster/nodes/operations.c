@@ -1,6 +1,7 @@
 #include "admin/cluster/nodes/operations.h"
 
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "common/base/clock.h"
 #include "common/base/scoped.h"
 #include "common/remoting/codes.h"
@@ -311,6 +312,7 @@ enum cli_exit operation_follow(struct cli *cli, struct record *record, uint32_t 
                         operation->state == OPERATION_RUNNING ? "; `raftmq operation cancel` does"
                                                               : "");
             announced = true;
+            progress_note("operation %u goes on", id);
         }
         print_progress(progress_file(cli), record, operation, &progress);
         usleep(POLL_MS * 1000);

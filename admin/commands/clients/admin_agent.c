@@ -267,7 +267,7 @@ static enum cli_exit run_agent(struct cli *cli, const void *options, char **argu
     struct process *process = mem_zalloc(sizeof *process);
     enum cli_exit code = CLI_USAGE;
     (void)arguments;
-    progress_stop();
+    progress_end(cli);
     log_init(&process->log, cli->err, LOG_INFO, "agent");
     process->options = (struct agent_options){.loop = &process->loop,
                                               .log = &process->log,

@@ -576,7 +576,7 @@ static enum cli_exit run_with(struct cli *cli, struct dev_options options)
 static enum cli_exit run_dev(struct cli *cli, const void *options, char **arguments)
 {
     (void)arguments;
-    progress_stop();
+    progress_end(cli);
     struct dev_options chosen = *(const struct dev_options *)options;
     chosen.nodes = chosen.nodes != 0 ? chosen.nodes : chosen.container ? 1 : 3;
     if (chosen.publish != NULL && !chosen.container) {

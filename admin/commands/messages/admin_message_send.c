@@ -282,9 +282,11 @@ static enum cli_exit send(struct cli *cli, const struct send_options *options, i
  * detect a body that is too large. */
 static void read_all(struct buf *body)
 {
+    flockfile(stdin);
     for (int c; body->size <= MESSAGE_BODY_MAX && (c = getchar_unlocked()) != EOF;) {
         buf_put_u8(body, (uint8_t)c);
     }
+    funlockfile(stdin);
 }
 
 static enum cli_exit send_input(struct cli *cli, const struct send_options *options,

@@ -336,7 +336,7 @@ static enum cli_exit read_round(struct tail *tail)
 static enum cli_exit follow(struct tail *tail)
 {
     bool whole = json_object_size(tail->cli->missing) == 0;
-    progress_stop();
+    progress_end(tail->cli);
     while (wants_more(tail) && !search_is_late(tail->deadline_ms)) {
         uv_sleep(whole ? POLL_MS : RETRY_MS);
         // Forget earlier outages, since a broker group that is back catches up in this round.

@@ -2,6 +2,7 @@
  * groups do the work, so an interrupted command can be repeated. */
 #include "admin/format/fork_notice.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "admin/migrate/mirrors.h"
 #include "admin/migrate/source.h"
 #include "common/base/clock.h"
@@ -109,6 +110,7 @@ static enum cli_exit follow(struct cli *cli, struct mirror *mirror)
                  json_is_string(problem) ? json_string_value(problem) : "");
         if (strcmp(line, shown) != 0) {
             output_line(cli->err, "%s: %s", mirror->name, line);
+            progress_note("%s goes on by itself; see `raftmq migrate status`", mirror->name);
             memcpy(shown, line, sizeof shown);
         }
         usleep(POLL_US);

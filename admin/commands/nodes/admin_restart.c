@@ -134,9 +134,7 @@ static enum cli_exit drain(struct restart *restart, char *id, bool on)
 static enum cli_exit run_command(struct restart *restart, const char *id, const char *address)
 {
     struct cli *cli = restart->cli;
-    if (!progress_give_way()) {
-        return CLI_FAILED;
-    }
+    progress_give_way();
     struct slice host = slice_of(address, (size_t)(strrchr(address, ':') - address));
     host = address[0] == '[' ? slice_of(address + 1, host.size - 2) : host;
     char *host_text = mem_copy_text(host);
@@ -218,6 +216,8 @@ static enum cli_exit restart_node(struct restart *restart, const json_t *node)
     if (booted == NULL || strchr(address, ':') == NULL) {
         return cli_fail(cli, CLI_UNREACHABLE, "node %s does not respond at %s", id, address);
     }
+    progress_note("node %s is drained until it restarts, or until `raftmq node drain %s --undo`",
+                  id, id);
     enum cli_exit code = drain_and_restart(restart, id, address, booted);
     if (code != CLI_OK) {
         struct restart undo = *restart;
@@ -225,6 +225,7 @@ static enum cli_exit restart_node(struct restart *restart, const json_t *node)
         undo.quiet.json = false;
         drain(&undo, id, false);
     }
+    progress_note("done with node %s", id);
     return code;
 }
 

@@ -4,6 +4,7 @@
 #include "admin/cluster/metadata/topic_places.h"
 #include "admin/cluster/requests/fan_out.h"
 #include "admin/format/output.h"
+#include "admin/format/progress.h"
 #include "common/base/clock.h"
 #include "common/remoting/attributes/reserve_time.h"
 #include "common/remoting/codes.h"
@@ -373,6 +374,7 @@ static enum cli_exit await_gone(const struct change *change, struct topic_place 
     struct buf told = {};
     bool gone;
     enum cli_exit code;
+    progress_note("the withdrawal goes on, and repeating the command follows it");
     while (code = poll_withdrawal(change, place, &told, &gone),
            !gone && (code == CLI_OK || code == CLI_UNREACHABLE)) {
         if (wait_s != NOT_GIVEN &&

@@ -13,6 +13,7 @@ import termios
 
 import pytest
 
+from tests.integration.ports import port_run
 from tests.testkit.cli.terminal import CLI, on_terminal
 from tests.testkit.clients.operations import call
 from tests.testkit.cluster import wait_for
@@ -51,7 +52,8 @@ def test_a_script_gets_no_progress(silent, options):
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 @pytest.mark.parametrize(("line", "said"), [
-    ("doctor", "nothing was changed"), ("topic delete T --dry-run", "nothing was changed"),
+    ("doctor", "this command has changed nothing"),
+    ("topic delete T --dry-run", "this command has changed nothing"),
     ("topic delete T", "a request may still take effect at a nameserver")])
 def test_an_interrupt_ends_a_wait_by_its_signal(silent, number, line, said):
     server, address = silent
@@ -61,7 +63,7 @@ def test_an_interrupt_ends_a_wait_by_its_signal(silent, number, line, said):
     assert command.returncode == -number
 
 
-def test_an_interrupted_prune_lists_what_it_has_deleted(start_cluster):
+def test_an_interrupted_prune_says_how_far_it_has_come(start_cluster):
     cluster = start_cluster(nodes=1, groups=1)
     cluster.create_topic("Orders", 1)
     names = {f"idle-{number:03}" for number in range(300)}
@@ -78,12 +80,10 @@ def test_an_interrupted_prune_lists_what_it_has_deleted(start_cluster):
         while listed("list") == names:
             assert prune.poll() is None
         prune.send_signal(signal.SIGINT)
-        out, err = prune.communicate(timeout=60)
-    done = re.fullmatch(r"raftmq: interrupted; done with (\d+) of 300 idle groups\n", err)
-    deleted = {row["group"] for row in json.loads(out) if row.get("result") == "deleted"}
+        _, err = prune.communicate(timeout=60)
+    done = re.match(r"raftmq: interrupted; done with (\d+) of 300 idle groups", err)
     assert done, err
-    assert len(deleted) - int(done[1]) in (0, 1)
-    assert listed("list") == names - deleted != set()
+    assert len(names - listed("list")) - int(done[1]) in (0, 1)
     cluster.cli("group", "prune", "--idle", "1s", "--yes")
     assert listed("list") == set()
 
@@ -102,4 +102,17 @@ def test_typing_is_not_overwritten(start_cluster):
         send.send_signal(signal.SIGINT)
         send.wait(60)
     assert b"raftmq: interrupted; sent up to line 1" in os.read(ours, 4096)
+    os.close(ours)
+
+
+def test_the_agent_logs_to_a_terminal(silent):
+    ours, theirs = pty.openpty()
+    termios.tcsetwinsize(theirs, (24, 80))
+    with start("agent", "-n", silent[1], "--listen", f"127.0.0.1:{port_run(1)}",
+               output=theirs) as agent:
+        os.close(theirs)
+        shown = os.read(ours, 4096)
+        agent.send_signal(signal.SIGINT)
+        assert agent.wait(60) == 0
+    assert b"agent: stopping" in shown + os.read(ours, 4096)
     os.close(ours)
