@@ -100,14 +100,14 @@ void readers_forget(struct machine *machine, enum item_kind kind, struct slice n
     const struct item_table *table = &machine->items;
     const struct list *list = name_lists_find(
         kind == ITEM_TOPIC ? &table->readers_by_topic : &table->readers_by_group, name);
-    if (list == NULL) {
-        return;
-    }
     struct buf found = {};
-    for (const struct list *at = list; (at = at->next) != list;) {
+    for (const struct list *at = list; list != NULL && (at = at->next) != list;) {
         const struct item *item = kind == ITEM_TOPIC ? CONTAINER_OF(at, struct item, same_topic)
                                                      : CONTAINER_OF(at, struct item, same_group);
         buf_put(&found, (const void *)&item, sizeof(const struct item *));
+    }
+    if (found.data == NULL) {
+        return;
     }
     const struct item **items = (const struct item **)(void *)found.data;
     size_t count = found.size / sizeof(const struct item *);
