@@ -20,8 +20,7 @@ from tests.bench.workloads import BACKLOG_TOPIC, PACKED_SIZE, PACKED_TOPIC, Kind
 UNTIL_KILLED = "--seconds=3600"
 MESSAGES_PER_PULL = 32
 JVM_OPTIONS = ("-Xms1g", "-Xmx1g", "-XX:+UseParallelGC")
-JAVA_DRIVERS = {Kind.GRPC: (jars.GRPC, "GrpcDriver"),
-                Kind.STOCK_GRPC: (jars.GRPC, "StockGrpcDriver"),
+JAVA_DRIVERS = {Kind.STOCK_GRPC: (jars.GRPC, "StockGrpcDriver"),
                 Kind.STOCK_TXN: (jars.CLIENT, "StockDriver"),
                 Kind.STOCK_SEND: (jars.CLIENT, "StockDriver")}
 
@@ -36,8 +35,6 @@ def remoting_commands(system: System, workload: Workload, window: int) -> list[l
     options = [UNTIL_KILLED, f"--interval={window}", f"--connections={workload.connections}"]
     options += [f"--depth={workload.depth}"] if workload.depth else []
     options += [f"--batch={workload.batch}"] if workload.batch > 1 else []
-    if workload.kind in (Kind.PULL, Kind.POP):
-        return [bench(system, workload.kind.value, BACKLOG_TOPIC, *options, "--repeat")]
     options += ["--warmup=0", f"--size={workload.size}", f"--rate={workload.rate}"]
     return [bench(system, workload.kind.value, topic, *options) for topic in workload.topic_names]
 

@@ -18,7 +18,7 @@ RECIPES = {
     CLIENT: (TESTS / "interop/java/pom.xml", f"-Drocketmq.version={APACHE_VERSION}",
              ["StockDriver"]),
     PROXY: (TESTS / "interop/grpc/pom.xml", "-Pproxy", []),
-    GRPC: (TESTS / "interop/grpc/pom.xml", "-Pjava", ["GrpcDriver", "StockGrpcDriver"]),
+    GRPC: (TESTS / "interop/grpc/pom.xml", "-Pjava", ["StockGrpcDriver"]),
     KAFKA: (SOURCES / "pom.xml", f"-Dkafka.version={KAFKA_VERSION}", ["KafkaDriver"]),
 }
 SHARED = ["Pace", "Latencies", "Application"]

@@ -14,14 +14,11 @@ PACED_RATE = 1000  # Of a stock client, per second, after it has run flat out.
 
 
 class Kind(enum.Enum):
-    """The first five are verbs of `raftmq bench`."""
+    """The first three are verbs of `raftmq bench`."""
 
     SEND = "send"
     TXN = "txn"
     LATENCY = "latency"
-    PULL = "pull"
-    POP = "pop"
-    GRPC = "grpc"
     IDLE = "idle"
     STOCK_TXN = "stock transactions"
     STOCK_SEND = "stock sends"
@@ -34,7 +31,7 @@ class Kind(enum.Enum):
 
     @property
     def grpc(self) -> bool:
-        return self in (Kind.GRPC, Kind.STOCK_GRPC)
+        return self is Kind.STOCK_GRPC
 
 
 @dataclasses.dataclass(frozen=True)
@@ -94,9 +91,6 @@ WORKLOADS = {
     "pipelined": Workload("send, 8 × 128", Kind.SEND, ALL, 8, 128, optional=(SINGLE,)),
     "txn": Workload("transactions, 8 × 64", Kind.TXN, (APACHE, APACHE_REPLICATED), 8, 64,
                     optional=(SINGLE,)),
-    "pull": Workload("pull, cached", Kind.PULL, (APACHE,), 4, backlog=500_000, optional=(SINGLE,)),
-    "pop": Workload("pop of 32, single acks, 8 × 1", Kind.POP, (APACHE,), 8, 1, backlog=500_000),
-    "grpc": Workload("gRPC send, 256 in flight", Kind.GRPC, (APACHE,), 1, 256),
     "queues": Workload("send to 10,000 queues, 10 × 100", Kind.SEND, (), 1, 100, topics=10,
                        queues=1000, optional=(APACHE,)),
     "groups1": Workload("send to 1 group, 15 × 64", Kind.SEND, (), 15, 64),
@@ -122,7 +116,7 @@ WORKLOADS = {
     "idle64": Workload("64 groups", Kind.IDLE, groups=64, length=1 / 3),
 }
 
-# The rows of the manual's table of transactions, and what each system keeps safe.
+# The rows of the table of transactions, and what each system keeps safe.
 HEADLINE = {
     ("stock-one", SINGLE): ("raftmq, one node", "on disk"),
     ("stock", APACHE): ("RocketMQ, one broker", "in memory"),
@@ -130,4 +124,4 @@ HEADLINE = {
     ("stock", RAFTMQ): ("raftmq's default: three groups, secured", "on 2 disks"),
     ("stock", APACHE_REPLICATED): ("RocketMQ, `SYNC_MASTER` and two slaves", "in 2 memories"),
 }
-PUBLISHED = [*HEADLINE, ("idle1", RAFTMQ), ("idle15", RAFTMQ), ("idle64", RAFTMQ)]
+PUBLISHED = [("idle1", RAFTMQ), ("idle15", RAFTMQ), ("idle64", RAFTMQ)]

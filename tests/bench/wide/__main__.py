@@ -3,7 +3,7 @@
     python3 -m tests.bench.wide                       one broker group, raftmq and Apache RocketMQ
     python3 -m tests.bench.wide --groups 3            the default cluster's shape
     python3 -m tests.bench.wide -s raftmq -k key      measure some rows again
-    python3 -m tests.bench.wide --print
+    python3 -m tests.bench.wide --print               or --docs, for the performance page
 
 Each row runs beside a usual amount of data, and then beside ten times as much. A cell with two
 ratios has one for each. Results stay in build/bench, for each seed and shape.
@@ -16,20 +16,24 @@ import re
 import sys
 from pathlib import Path
 
-from tests.bench import jars, machine
-from tests.bench.wide import driver, loads, operations, sites, stock, table
+from tests.bench import jars, machine, report
+from tests.bench.wide import driver, loads, operations, page, sites, stock, table
 from tests.bench.wide.rows import Row, Turn
 from tests.testkit.cluster import BINARIES
 
 SYSTEMS = ("raftmq", "apache")
 
 
-def file_of(options: argparse.Namespace, system: str) -> Path:
-    return jars.PLACE / f"wide-{system}-{options.groups}-{options.seed}.json"
+def file_of(system: str, groups: int, seed: int) -> Path:
+    return jars.PLACE / f"wide-{system}-{groups}-{seed}.json"
 
 
 def read(path: Path) -> table.Results:
     return json.loads(path.read_text()) if path.exists() else {}
+
+
+def kept(groups: int, seed: int) -> page.Pair:
+    return read(file_of("raftmq", groups, seed)), read(file_of("apache", groups, seed))
 
 
 def attempt(row: Row, turn: Turn) -> dict[str, float] | str:
@@ -65,8 +69,15 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=2, help="of each of three windows (2)")
     parser.add_argument("--broker", default=BINARIES, metavar="FOLDER", help="of raftmq-broker")
     parser.add_argument("--print", action="store_true", help="only print the kept results")
+    parser.add_argument("--docs", action="store_true", help="only publish them")
     options = parser.parse_args()
     rows = [*loads.rows(), *operations.rows()]
+    paced = {row.name for row in rows if row.paced}
+    if options.docs:
+        report.write({report.PERFORMANCE: {
+            "shapes": page.shapes({groups: kept(groups, options.seed) for groups in page.SHAPES}),
+            "features": page.features(kept(1, options.seed), paced)}})
+        return
     chosen = [row for row in rows if re.search(options.rows, row.name, re.IGNORECASE)]
     if not chosen:
         parser.error(f"no row matches {options.rows}")
@@ -78,9 +89,8 @@ def main() -> None:
         with (sites.raftmq(options.groups, class_path, options.broker) if ours
               else sites.apache(options.groups, class_path)) as site:
             measure(options, site, [row for row in chosen if ours or row.on_apache],
-                    file_of(options, system))
-    print(table.text(*(read(file_of(options, system)) for system in SYSTEMS),
-                     {row.name for row in rows if row.paced}))
+                    file_of(system, options.groups, options.seed))
+    print(table.text(*kept(options.groups, options.seed), paced))
 
 
 main()

@@ -118,10 +118,10 @@ class Publishing(unittest.TestCase):
 
     def test_a_build_and_its_baseline_are_measured_again_together(self):
         run = whole_run()
-        run.cells["pop", BASELINE] = cell(900, disturbed=True)
-        run.cells["pop", APACHE] = cell(900)
-        pair = [("pop", RAFTMQ), ("pop", BASELINE)]
-        rest = [("pop", APACHE), ("sync", RAFTMQ), ("sync", KAFKA)]
+        run.cells["txn", BASELINE] = cell(900, disturbed=True)
+        run.cells["txn", APACHE] = cell(900)
+        pair = [("txn", RAFTMQ), ("txn", BASELINE)]
+        rest = [("txn", APACHE), ("sync", RAFTMQ), ("sync", KAFKA)]
         self.assertEqual(outstanding(run, pair + rest), [*pair, ("sync", KAFKA)])
         self.assertEqual(outstanding(run, pair[:1]), [])
 
@@ -159,11 +159,11 @@ class Tables(unittest.TestCase):
 
     def test_the_gate_judges_beyond_noise_and_is_not_published(self):
         run = whole_run()
-        for name, rates in {"sync": (1100, 1150, 1300), "txn": (7770, 7770), "pull": (10, 20),
+        for name, rates in {"sync": (1100, 1150, 1300), "txn": (7770, 7770), "batch": (10, 20),
                             "latency": (7770, 7770)}.items():
             run.cells[name, BASELINE] = cell(*rates)
         self.assertEqual([row(tables.gate(run), name)[-1]
-                          for name in ("sync", "txn", "pull", "latency")],
+                          for name in ("sync", "txn", "batch", "latency")],
                          ["within noise", "WORSE", "better", "WORSE"])
         self.assertEqual(pages(run), pages(whole_run()))
 
@@ -175,8 +175,8 @@ class Tables(unittest.TestCase):
                 usage={"server_user": 4}, busiest_share=0.5, private_megabytes=70)
         self.assertEqual(row(stock_tables.headline(run), "RocketMQ, one broker")[2:],
                          ["8,000", "1", "50", "70"])
-        del run.cells["stock", "apache3"]
-        self.assertIn("stock/apache3: not measured", objections(run))
+        del run.cells["idle1", RAFTMQ]
+        self.assertIn("idle1/raftmq3: not measured", objections(run))
         paced = stock_tables.paced(run, of_headline=True)
         self.assertEqual(row(paced, "Transactions | RocketMQ, one broker")[2:7],
                          ["1, 1", "0, 0", "0.60", "0.0", "2.0"])
