@@ -501,14 +501,25 @@ bool position_commit_is_consumers(const struct request *request, struct slice gr
            channel_consumes_in(request->channel, group) != NULL;
 }
 
+bool replica_knows_every_message(const struct broker *broker)
+{
+    const struct broker_ports *ports = broker->ports;
+    return ports->quorum_fresh(ports->context) &&
+           ports->applied_index(ports->context) >= ports->commit_index(ports->context);
+}
+
 enum status position_commit_ignore(struct broker *broker, struct request *request,
                                    struct slice group)
 {
     const struct client_group *joined = channel_consumes_in(request->channel, group);
     struct slice topic = {};
+    bool is_report = command_find(request->command, FIELD_PROGRESS, &(struct slice){});
+    // Its sender repeats only a report that has failed, and the offset may well be right.
+    if (is_report && !request->to.oneway && !replica_knows_every_message(broker)) {
+        return request_fail(request, STATUS_BUSY, "this replica cannot check the offset yet");
+    }
     if (commit_is_one_way(request->command) || joined == NULL ||
-        joined->consume_type != CONSUME_ACTIVELY ||
-        command_find(request->command, FIELD_PROGRESS, &(struct slice){})) {
+        joined->consume_type != CONSUME_ACTIVELY || is_report) {
         if (machine_index_status(broker->machine) == STATUS_OK) { // Otherwise it is tried again.
             (void)command_find(request->command, "topic", &topic);
             request_count_drop(

@@ -90,6 +90,9 @@ bool position_commit_is_consumers(const struct request *request, struct slice gr
  * offsets were reused. Also returns true, without side effects, after a cache miss or a failed
  * store read. */
 bool position_commit_is_stale(struct broker *broker, const struct position *at);
+/* Whether this replica has applied every committed message. A follower, or a leader with a slow
+ * disk, may be behind what another replica has served. */
+bool replica_knows_every_message(const struct broker *broker);
 /* Returns the status for an offset commit that is ignored. A client's periodic commit gets
  * STATUS_OK, and an application that waits for its commit gets an error with the reason. */
 enum status position_commit_ignore(struct broker *broker, struct request *request,

@@ -108,15 +108,6 @@ static bool was_given(const struct broker *broker, const struct request *request
     return joined->consume_type == CONSUME_PASSIVELY || at->puller.lite;
 }
 
-/* Whether this replica has applied every committed message. A follower, or a leader with a slow
- * disk, may be behind what another replica has served. */
-static bool knows_every_message(const struct broker *broker)
-{
-    const struct broker_ports *ports = broker->ports;
-    return ports->quorum_fresh(ports->context) &&
-           ports->applied_index(ports->context) >= ports->commit_index(ports->context);
-}
-
 /* Gives a consumer group without an offset one to return to, before the queue grows past its
  * position. If this fails, the consumer's next request tries again. */
 static void store_end(struct broker *broker, const struct position *at, int64_t end)
@@ -149,7 +140,7 @@ bool revert_holds_back(struct broker *broker, const struct request *request,
     if (stored > queue->offset_next || !was_given(broker, request, at, has_offset)) {
         return false;
     }
-    if (!knows_every_message(broker)) {
+    if (!replica_knows_every_message(broker)) {
         return true;
     }
     if (!has_offset) {

@@ -2,6 +2,7 @@
 #include "broker/core/progress/reverts.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
 #include "tests/support/broker_expect.h"
 
 #include <stdio.h>
@@ -421,6 +422,17 @@ static void a_progress_report_never_rewinds(void **state)
     assert_int_equal(stored(own, "T"), 4);
 }
 
+/* libraftmq does not repeat a report that has succeeded. */
+static void a_replica_that_may_be_behind_confirms_no_progress_beyond_its_end(void **state)
+{
+    (void)state;
+    leader->fresh = false;
+    harness_send(own.pipe, REQUEST_UPDATE_CONSUMER_OFFSET, 1, 0, NO_BODY, "consumerGroup", "Own",
+                 "topic", "T", "queueId", "0", "commitOffset", "11", FIELD_PROGRESS, "true", NULL);
+    response(own.pipe, status_response_code(STATUS_BUSY));
+    assert_int_equal(stored(own, "T"), 4);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -446,6 +458,7 @@ int main(void)
         TEST(a_commit_that_a_failover_delays_does_not_rewind),
         TEST(a_commit_of_the_first_popped_message_is_no_rewind),
         TEST(a_progress_report_never_rewinds),
+        TEST(a_replica_that_may_be_behind_confirms_no_progress_beyond_its_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
