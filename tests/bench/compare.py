@@ -2,7 +2,7 @@
 
     python3 -m tests.bench.compare                     the cells that the results file lacks
     python3 -m tests.bench.compare --baseline FOLDER   also another raftmq-broker, in turn
-    python3 -m tests.bench.compare -w pop -s apache1   these cells, also if they were measured
+    python3 -m tests.bench.compare -w txn -s apache1   these cells, also if they were measured
     python3 -m tests.bench.compare --headline          only the cells of the manual's tables
     python3 -m tests.bench.compare --docs              write those tables
 
