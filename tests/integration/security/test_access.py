@@ -319,7 +319,9 @@ class Access(unittest.TestCase):
 
 class SeveralGroups(unittest.TestCase):
     def test_a_partial_change_is_reported_and_a_new_group_starts_closed(self):
-        with Cluster(2, 2, secured=True, settings={"groups": "broker-a@1;broker-b@2"}) as cluster:
+        # A cluster record would copy each partial change to the other broker group.
+        settings = {"groups": "broker-a@1;broker-b@2", "metadataPortOffset": 0}
+        with Cluster(2, 2, secured=True, settings=settings) as cluster:
             def wait_routed():
                 wait_for("both groups", lambda: "broker-a,broker-b" in cluster.cli(
                     "user", "list", expect=None))
