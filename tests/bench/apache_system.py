@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import socket
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -129,6 +130,11 @@ class FullApache(apache.Apache):
                  "-pc", home / "proxy.json"],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 env={**os.environ, "RMQ_PROXY_HOME": str(home)}))
+        wait_for("the proxy", self._proxy_listens, START_SECONDS)
+
+    def _proxy_listens(self) -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.grpc_port)) == 0
 
     def cli(self, *arguments: str) -> None:
         subprocess.run([CLI, *arguments, "-t", "60000", "-n", self.namesrv],

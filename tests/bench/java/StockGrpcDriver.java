@@ -28,16 +28,16 @@ public final class StockGrpcDriver {
         Application application = new Application(arguments);
         ClientConfiguration configuration = configure(application);
         String topic = application.pace.topic;
-        Producer producer = GrpcDriver.connect(() -> SDK.newProducerBuilder()
+        Producer producer = SDK.newProducerBuilder()
             .setClientConfiguration(configuration).setTopics(topic)
-            .setTransactionChecker(message -> TransactionResolution.COMMIT).build());
-        GrpcDriver.connect(() -> SDK.newPushConsumerBuilder()
+            .setTransactionChecker(message -> TransactionResolution.COMMIT).build();
+        SDK.newPushConsumerBuilder()
             .setClientConfiguration(configuration).setConsumerGroup(Application.GROUP)
             .setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL))
             .setMessageListener(message -> {
                 application.received(message.getBody());
                 return ConsumeResult.SUCCESS;
-            }).build());
+            }).build();
         application.run((key, body) -> {
             Transaction transaction = producer.beginTransaction();
             producer.send(SDK.newMessageBuilder().setTopic(topic).setTag("paid").setKeys(key)
