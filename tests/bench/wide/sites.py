@@ -19,6 +19,8 @@ from tests.testkit.codes import Request
 FEATURES = {"recallMessageEnable": "true"}
 APACHE_FEATURES = {"enablePropertyFilter": "true", "enableLmq": "true",
                    "enableMultiDispatch": "true"}
+# This long after its last transaction, RocketMQ 5.5.0 begins to spin on one core (its issue 10966).
+APACHE_WORKAROUNDS = {"transactionOpBatchInterval": "86400000"}
 REQUEST_SECONDS = 120
 
 
@@ -82,7 +84,7 @@ def raftmq(groups: int, class_path: str, binaries: str) -> Iterator[Site]:
 def apache(groups: int, class_path: str) -> Iterator[Site]:
     """Open and unsynced. Each broker group is a SYNC_MASTER with two slaves."""
     servers = FullApache(3, grpc=True, groups=groups)
-    servers.more_settings = FEATURES | APACHE_FEATURES
+    servers.more_settings = FEATURES | APACHE_FEATURES | APACHE_WORKAROUNDS
     failed = True
     try:
         servers.start()
