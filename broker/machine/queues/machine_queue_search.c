@@ -1,7 +1,7 @@
 /* Offsets by time and by position: a queue's index rises in both. */
 #include "broker/machine/machine_internal.h"
 
-enum { GUESSES_MAX = 16 };
+enum { BISECTIONS_FIRST = 4, GUESSES_MAX = 16 };
 
 /* The offset in [low, high) with the most trailing zero bits. Unlike the middle it stays the same
  * while the queue grows, so a search that waited for the store probes the same entries again. */
@@ -46,14 +46,18 @@ static enum status narrow_by_run(const struct machine *machine, const struct que
 struct distances {
     uint64_t of[2]; /* Below, above. */
     int last;       /* The side that the last probe moved. */
+    unsigned probes;
     unsigned guesses;
 };
 
-/* Each probe of a long queue can cost a read of the store, and positions and times rise about
- * evenly. So once both sides are known, this interpolates. It bisects if that has not helped. */
+/* Each probe of a long queue can cost a read of the store. The first ones bisect, because those
+ * entries are the same for all searches and stay cached. Within the range that they leave,
+ * positions and times rise about evenly, so this interpolates. It bisects if that has not helped.
+ */
 static int64_t next_probe(struct distances *known, int64_t low, int64_t high)
 {
-    if (known->of[0] == 0 || known->of[1] == 0 || known->guesses++ >= GUESSES_MAX) {
+    if (known->probes++ < BISECTIONS_FIRST || known->of[0] == 0 || known->of[1] == 0 ||
+        known->guesses++ >= GUESSES_MAX) {
         return probe_of(low, high);
     }
     unsigned _BitInt(128) scaled = (unsigned _BitInt(128))(high - low) * known->of[0];
