@@ -94,6 +94,7 @@ struct topic {
     struct list pop_places;        /* private */
     struct topic_history *history; /* private; may be NULL */
     size_t told;                   /* private: bytes in a registration, about */
+    bool had_transactions;         /* private: else no transaction points to it */
 };
 
 struct group {

@@ -512,6 +512,8 @@ void peers_close(struct machine *machine);
 /* --- machine_transaction_table.c ---------------------------------------------------------- */
 
 struct transaction *transaction_new(struct machine *machine);
+/* `topic` may be NULL. */
+void transaction_set_topic(struct transaction *transaction, struct topic *topic);
 /* Take it out of every list, map and schedule, and free it. */
 void transaction_free(struct machine *machine, struct transaction *transaction);
 void transaction_mark_dirty(struct machine *machine, struct transaction *transaction);

@@ -250,7 +250,7 @@ struct transaction *half_write(struct machine *machine, uint64_t position, struc
     transaction->size = (uint32_t)bytes.size;
     transaction->crc = stored_message_crc(bytes);
     transaction->queue_id = queue->id;
-    transaction->topic = queue->topic;
+    transaction_set_topic(transaction, queue->topic);
     transaction->topic_hash = topic_hash_of(queue->topic);
     transaction->group = producer_group_get(machine, terms->producer_group);
     transaction->state = TRANSACTION_PENDING;
@@ -625,7 +625,8 @@ void transactions_topic_deleted(struct machine *machine, struct topic *topic)
 {
     rescue_delayed_commits(machine, topic);
     struct transaction *transaction = NULL;
-    while ((transaction = transaction_walk(machine, transaction)) != NULL) {
+    while (topic->had_transactions &&
+           (transaction = transaction_walk(machine, transaction)) != NULL) {
         if (transaction->topic != topic) {
             continue;
         }
@@ -655,7 +656,7 @@ static void adopt(struct machine *machine, enum transaction_state state, struct 
     {
         struct transaction *transaction = CONTAINER_OF(node, struct transaction, age);
         if (belongs_to(machine, transaction, topic)) {
-            transaction->topic = topic;
+            transaction_set_topic(transaction, topic);
             topic_queues_grow(machine, topic, (uint32_t)transaction->queue_id + 1);
             transaction_count_wait(transaction, 1);
             machine->orphans--;

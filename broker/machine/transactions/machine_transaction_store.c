@@ -131,7 +131,7 @@ static enum status row_load(struct machine *machine, const struct transaction_ro
     transaction->size = row->size;
     transaction->crc = row->crc;
     transaction->queue_id = row->queue_id;
-    transaction->topic = topic;
+    transaction_set_topic(transaction, topic);
     transaction->topic_hash = row->topic_hash;
     transaction->group = group;
     transaction->state = row->state;

@@ -250,6 +250,14 @@ void transactions_close(struct machine *machine)
     }
 }
 
+void transaction_set_topic(struct transaction *transaction, struct topic *topic)
+{
+    transaction->topic = topic;
+    if (topic != NULL) {
+        topic->had_transactions = true;
+    }
+}
+
 void transaction_count_wait(const struct transaction *transaction, int64_t step)
 {
     if (transaction->topic == NULL || is_decided(transaction->state)) {

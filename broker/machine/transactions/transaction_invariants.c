@@ -53,6 +53,8 @@ const char *transaction_invariants(const struct machine *machine,
     enum transaction_phase phase = transaction_phase(transaction);
     INVARIANT(machine_transaction_find(machine, transaction->position) == transaction,
               "a transaction is found by its position");
+    INVARIANT(IMPLIES(transaction->topic != NULL, transaction->topic->had_transactions),
+              "the deletion of a transaction's topic finds the transaction");
     INVARIANT(transaction->half_offset < machine->meta.half_offset_next,
               "a half offset is never given twice");
     INVARIANT(list_linked(&transaction->hold) == (transaction->state == TRANSACTION_PENDING),
