@@ -14,14 +14,17 @@ import dataclasses
 import json
 import re
 import sys
+import time
 from pathlib import Path
 
 from tests.bench import jars, machine, report
+from tests.bench.results import STOLEN_MAX
 from tests.bench.wide import driver, loads, operations, page, sites, stock, table
 from tests.bench.wide.rows import Row, Turn
 from tests.testkit.cluster import BINARIES
 
 SYSTEMS = ("raftmq", "apache")
+TRIES, PAUSE_SECONDS = 5, 10
 
 
 def file_of(system: str, groups: int, seed: int) -> Path:
@@ -37,11 +40,18 @@ def kept(groups: int, seed: int) -> page.Pair:
 
 
 def attempt(row: Row, turn: Turn) -> dict[str, float] | str:
-    try:
-        figures = row.measure(turn)
-    except driver.Failed as error:
-        return str(error).strip()[:300]
-    return dataclasses.asdict(figures) if figures.rate > 0 else "no progress"
+    """Repeats the row while a hypervisor withholds the cores, which can halve its rate."""
+    for tries in range(TRIES):
+        time.sleep(tries * PAUSE_SECONDS)
+        total, _, stolen = machine.processor_times()
+        try:
+            figures = row.measure(turn)
+        except driver.Failed as error:
+            return str(error).strip()[:300]
+        total_now, _, stolen_now = machine.processor_times()
+        if stolen_now - stolen <= STOLEN_MAX * (total_now - total):
+            return dataclasses.asdict(figures) if figures.rate > 0 else "no progress"
+    return f"over {STOLEN_MAX:.0%} of the CPU time was stolen in each of {TRIES} tries"
 
 
 def measure(options: argparse.Namespace, site: sites.Site, rows: list[Row], path: Path) -> None:
