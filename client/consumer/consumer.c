@@ -7,6 +7,7 @@
 #include "common/remoting/body_stats.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/names.h"
+#include "common/remoting/response_status.h"
 
 #include <stdlib.h>
 
@@ -425,7 +426,8 @@ static void on_last_stored(void *context, enum status status, const struct comma
     struct raftmq_consumer *consumer = context;
     if (status != STATUS_OK || response->code != RESPONSE_SUCCESS) {
         log_warn(&consumer->client->log, "a last offset was not stored; messages come again",
-                 "group=%s error=%s", consumer->group.text, status_name(status));
+                 "group=%s error=%s", consumer->group.text,
+                 status_name(status == STATUS_OK ? response_status(response) : status));
     }
     if (--consumer->calls_running == 0) {
         finish_close(consumer);

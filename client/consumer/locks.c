@@ -10,6 +10,7 @@
 #include "client/consumer/consumer.h"
 #include "common/remoting/body_lock.h"
 #include "common/remoting/codes.h"
+#include "common/remoting/response_status.h"
 
 #include <stdlib.h>
 
@@ -276,7 +277,8 @@ static void on_last_offset(void *context, enum status status, const struct comma
     struct raftmq_consumer *consumer = queue->consumer;
     if (status != STATUS_OK || response->code != RESPONSE_SUCCESS) {
         log_warn(&consumer->client->log, "a last offset was not stored; messages come again",
-                 "group=%s error=%s", consumer->group.text, status_name(status));
+                 "group=%s error=%s", consumer->group.text,
+                 status_name(status == STATUS_OK ? response_status(response) : status));
     }
     finish_leaving(queue);
     consumer->calls_running--;
