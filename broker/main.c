@@ -17,6 +17,7 @@
 #include "common/base/decimal.h"
 #include "common/base/file.h"
 #include "common/base/json/log_json.h"
+#include "common/base/process/descriptors.h"
 #include "common/base/process/notify.h"
 #include "common/base/rejections.h"
 #include "common/net/process_limits.h"
@@ -375,6 +376,7 @@ int main(int argc, char **argv)
     struct log log;
     sigset_t signals;
 
+    descriptors_fill_standard();
     if (argc > 1 && tools_are_asked(argv[1])) {
         return tools_main(argc - 1, argv + 1);
     }

@@ -1,6 +1,7 @@
 /* raftmq-nameserver: options, signals, the loop. */
 #include "common/base/file.h"
 #include "common/base/json/log_json.h"
+#include "common/base/process/descriptors.h"
 #include "common/base/process/notify.h"
 #include "common/base/rejections.h"
 #include "common/base/tls_keys.h"
@@ -273,6 +274,7 @@ int main(int argc, char **argv)
 {
     struct program program = {.argc = argc, .argv = argv};
     int code = EXIT_SUCCESS;
+    descriptors_fill_standard();
     log_init(&program.log, stderr, LOG_INFO, "nameserver");
     program.settings = nameserver_settings_new(&program.log);
     enum action action = read_options(program.settings, argc, argv);

@@ -1,6 +1,8 @@
 #include "common/base/process/descriptors.h"
 
+#include <fcntl.h>
 #include <stdatomic.h>
+#include <unistd.h>
 
 enum {
     PROCESS_FIXED = 12,
@@ -96,4 +98,13 @@ void descriptor_return_client(void)
 uint64_t descriptor_clients(void)
 {
     return clients;
+}
+
+void descriptors_fill_standard(void)
+{
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        if (fcntl(fd, F_GETFD) < 0) {
+            (void)open("/dev/null", O_RDONLY); // Writes still fail.
+        }
+    }
 }

@@ -13,6 +13,10 @@ struct descriptor_budget {
     bool sufficient;
 };
 
+/* Call first in main(). If a standard stream is closed, the next file would take its number and get
+ * its output. */
+void descriptors_fill_standard(void);
+
 /* Divides `limit` descriptors for a node with that many groups. Pure. */
 struct descriptor_budget descriptor_budget_plan(uint64_t limit, uint64_t groups);
 /* Puts a budget into effect. Until this call, clients are unlimited. Lowering the limit closes no
