@@ -355,7 +355,8 @@ static void on_tick(uv_timer_t *timer)
             (bench->second_ns - bench->start_ns) / interval_ns &&
         !bench->draining) {
         bench_report_interval(bench, now);
-        progress_note("measured %llu messages", (unsigned long long)bench->total.messages);
+        progress_note("%s %llu messages", bench->measuring ? "measured" : "warmed up with",
+                      (unsigned long long)bench->total.messages);
     }
     if (now - bench->checked_ns >= CHECK_NS) {
         bench->checked_ns = now;

@@ -326,7 +326,8 @@ enum cli_exit run_dlq_purge(struct cli *cli, const void *opaque, char **argument
     fan_open(cli, &fan, options->broker);
     enum cli_exit code = letter_queues_find(cli, &fan, arguments[0], &queues);
     for (size_t i = 0; code == CLI_OK && i < queues.count; i++) {
-        progress_note("purged %zu of %zu queues", i, queues.count);
+        progress_note("%s %zu of %zu queues", options->yes && !cli->dry_run ? "purged" : "read", i,
+                      queues.count);
         code = purge_queue(cli, &queues.queues[i], options, rows);
     }
     bool any = json_array_size(rows) > 0;

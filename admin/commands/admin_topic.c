@@ -399,12 +399,12 @@ static enum cli_exit create_all(struct cli *cli, const struct create_options *op
     enum cli_exit worst = CLI_OK;
     json_t *rows = json_array();
     for (size_t i = 0; names[i] != NULL; i++) {
+        progress_note("began the topics up to %s", names[i]);
         enum cli_exit code = is_repeated(names, i) ? CLI_OK : create(cli, options, names[i], rows);
         if (code != CLI_OK && names[1] != NULL) {
             cli_fail(cli, CLI_OK, "the command failed for topic %s", names[i]);
         }
         worst = code != CLI_OK && worst != CLI_FAILED ? code : worst;
-        progress_note("tried the topics up to %s", names[i]);
     }
     bool expires = false;
     for (size_t i = 0; i < json_array_size(rows); i++) {

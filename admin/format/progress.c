@@ -108,16 +108,18 @@ static FILE *erasing(FILE *stream, int buffering)
 
 /* --- Interrupts --------------------------------------------------------------------------- */
 
-static void on_alarm(int number)
+[[noreturn]] static void end_by_signal(int unused)
 {
-    (void)number;
-    kill(getpid(), state.signal);
+    (void)unused;
+    (void)raise(state.signal);
+    _exit(128 + state.signal); // A container's first process survives that signal.
 }
 
 static void on_signal(int number)
 {
     state.signal = number;
-    (void)signal(SIGALRM, on_alarm); // The report blocks if nobody reads the output.
+    (void)signal(SIGPIPE, SIG_IGN);       // Ctrl-C also ends the reader of the output.
+    (void)signal(SIGALRM, end_by_signal); // A write blocks if nobody reads the output.
     alarm(1);
     sem_post(&state.wake);
 }
@@ -133,7 +135,6 @@ static void yield_to_interrupt(void)
 static void report_interrupt(void)
 {
     char text[TEXT_SIZE];
-    (void)fflush(state.erasing_out != NULL ? state.erasing_out : state.out);
     erase();
     pthread_mutex_lock(&state.lock);
     bool unanswered = !state.only_reads && state.asked_ms != 0;
@@ -141,9 +142,11 @@ static void report_interrupt(void)
                    state.only_reads ? "; this command has changed nothing" : "",
                    unanswered ? "; a request may still take effect at " : "",
                    unanswered ? state.address : "");
+    pthread_mutex_unlock(&state.lock);
     utf8_mask_controls(text, strlen(text));
     (void)fprintf(state.err, "raftmq: interrupted%s\n",
                   text[0] != '\0' ? text : "; what it has done so far stays");
+    (void)fflush(state.erasing_out != NULL ? state.erasing_out : state.out);
 }
 
 static void *watch(void *unused)
@@ -158,7 +161,7 @@ static void *watch(void *unused)
     if (state.signal != 0) {
         usleep(RESPONSE_MS * 1000);
         report_interrupt();
-        kill(getpid(), state.signal);
+        end_by_signal(0);
     }
     return unused;
 }

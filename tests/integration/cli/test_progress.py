@@ -1,6 +1,7 @@
 """A slow command shows its progress on a terminal, and says what it has done if interrupted."""
 
 import contextlib
+import fcntl
 import json
 import os
 import pty
@@ -10,6 +11,7 @@ import signal
 import socket
 import subprocess
 import termios
+from pathlib import Path
 
 import pytest
 
@@ -61,6 +63,49 @@ def test_an_interrupt_ends_a_wait_by_its_signal(silent, number, line, said):
         command.send_signal(number)
         assert command.communicate(timeout=60) == ("", f"raftmq: interrupted; {said}\n")
     assert command.returncode == -number
+
+
+@pytest.mark.parametrize("reader", ["gone", "stuck"])
+def test_the_report_does_not_depend_on_the_reader_of_the_output(start_cluster, reader):
+    cluster = start_cluster(nodes=1, groups=1)
+    cluster.create_topic("Orders", 1)
+    reads, writes = os.pipe()
+    if reader == "stuck":
+        os.write(writes, bytes(fcntl.fcntl(writes, fcntl.F_GETPIPE_SZ)))
+    with subprocess.Popen([CLI, "message", "send", "Orders", "--lines", "-n", cluster.namesrv],
+                          stdin=subprocess.PIPE, stdout=writes, stderr=subprocess.PIPE) as send:
+        os.write(send.stdin.fileno(), b"first\nsecond\n")
+        wait_for("the messages", lambda: "second" in cluster.cli("message", "tail", "Orders"))
+        if reader == "gone":
+            os.close(reads)
+        send.send_signal(signal.SIGINT)
+        assert send.wait(60) == -signal.SIGINT
+        assert send.stderr.read().startswith(b"raftmq: interrupted; sent up to line")
+    os.close(writes)
+    if reader == "stuck":
+        os.close(reads)
+
+
+def test_an_interrupt_ends_a_container_s_first_process(silent):
+    """The kernel does not let a signal's default action end that process."""
+    server, address = silent
+    with subprocess.Popen(["unshare", "--map-root-user", "--pid", "--kill-child", CLI, "doctor",
+                           "-n", address, "-t", "10m"], stderr=subprocess.DEVNULL) as parent:
+        try:
+            with server.accept()[0]:
+                children = Path(f"/proc/{parent.pid}/task/{parent.pid}/children")
+                os.kill(int(children.read_text()), signal.SIGTERM)
+                assert parent.wait(60) == 128 + signal.SIGTERM
+        finally:
+            parent.kill()
+
+
+@pytest.mark.parametrize("closed", ["<&-", ">&-", "2>&-"])
+def test_a_closed_standard_stream_is_no_crash(start_cluster, closed):
+    cluster = start_cluster(nodes=1, groups=1)
+    done = subprocess.run(["sh", "-c", f'exec "$@" {closed}', "sh", CLI, "topic", "list", "-n",
+                           cluster.namesrv], capture_output=True, timeout=60, check=False)
+    assert done.returncode == (1 if closed == ">&-" else 0), done.stderr
 
 
 def test_an_interrupted_prune_says_how_far_it_has_come(start_cluster):
