@@ -61,7 +61,7 @@ def measure(options: argparse.Namespace, site: sites.Site, rows: list[Row], path
             continue
         stock.fill(site, sizes)
         for row in rows:
-            result = attempt(row, Turn(site, sizes, options.seconds))
+            result = attempt(row, Turn(site, sizes, options.seconds, options.warm_up))
             print(f"{path.stem}, {scale}: {row.name}: {result}", file=sys.stderr, flush=True)
             results.setdefault(row.name, {})[scale] = result
             path.write_text(json.dumps(results, indent=1))
@@ -77,6 +77,8 @@ def main() -> None:
     parser.add_argument("--scales", nargs="+", choices=(table.USUAL, table.LARGE),
                         default=(table.USUAL, table.LARGE))
     parser.add_argument("--seconds", type=float, default=2, help="of each of three windows (2)")
+    parser.add_argument("--warm-up", type=float, default=0, metavar="SECONDS",
+                        help="of each stock client's row, at least")
     parser.add_argument("--broker", default=BINARIES, metavar="FOLDER", help="of raftmq-broker")
     parser.add_argument("--print", action="store_true", help="only print the kept results")
     parser.add_argument("--docs", action="store_true", help="only publish them")

@@ -73,7 +73,8 @@ def stock_client(title: str, interface: str, kind: str, threads: int, pace: int 
         try:
             driver(interface, kind, *names, threads, pace, body or turn.sizes.body)
             wait_for("a result", lambda: driver.count()[0], FIRST_RESULT_SECONDS)
-            time.sleep(turn.seconds)  # Consumers find their queues, and the first delays end.
+            # Consumers find their queues, and the first delays end.
+            time.sleep(max(turn.seconds, turn.warm_up))
             if pace:  # Until it has caught up with its slow start.
                 wait_for("the pace", lambda: work() < 1.2 * pace * turn.seconds, 90)
             return timing.median_window(turn.site, work)

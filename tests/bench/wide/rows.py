@@ -13,6 +13,7 @@ class Turn:
     site: Site
     sizes: Sizes
     seconds: float  # Of a window.
+    warm_up: float  # The least seconds for which a stock client's load runs before it is timed.
 
 
 @dataclasses.dataclass(frozen=True)
