@@ -86,9 +86,8 @@ def main() -> None:
     rows = [*loads.rows(), *operations.rows()]
     paced = {row.name for row in rows if row.paced}
     if options.docs:
-        report.write({report.PERFORMANCE: {
-            "shapes": page.shapes({groups: kept(groups, options.seed) for groups in page.SHAPES}),
-            "features": page.features(kept(1, options.seed), paced)}})
+        pairs = {groups: kept(groups, options.seed) for groups in page.SHAPES}
+        report.write({report.PERFORMANCE: {"shapes": page.shapes(pairs)}})
         return
     chosen = [row for row in rows if re.search(options.rows, row.name, re.IGNORECASE)]
     if not chosen:

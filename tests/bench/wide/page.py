@@ -1,4 +1,4 @@
-"""The tables of the performance page. Pure."""
+"""The performance page's table of shapes. Pure."""
 
 from collections.abc import Mapping
 
@@ -17,11 +17,3 @@ def shapes(pairs: Mapping[int, Pair]) -> str:
         [[title, *("; ".join(number(results[TRANSACTIONS][table.USUAL][figure])
                              for figure in ("rate", "cpu_us")) for results in pairs[groups])]
          for groups, title in SHAPES.items()])
-
-
-def features(pair: Pair, paced: set[str]) -> str:
-    """Only what both systems have done."""
-    ours, theirs = pair
-    both = {name for name in ours if table.valid(theirs.get(name, {}))}
-    return table.text(*({name: each[name] for name in ours if name in both} for each in pair),
-                      paced) + "\n"
