@@ -18,7 +18,7 @@ from tests.testkit.clients.applications import (
     findings,
     respond,
 )
-from tests.testkit.clients.operations import call, heartbeat, pop, send_half
+from tests.testkit.clients.operations import call, end, heartbeat, pop, send_half
 from tests.testkit.cluster import Cluster, NotInTime, wait_for
 from tests.testkit.codes import Request, Response
 from tests.testkit.paths import ROOT
@@ -441,20 +441,43 @@ def commit_all(producer):
 
 @mistake("producer-group-shared")
 def default_group(stage, name):
-    """The sender is no member. Its restarted self commits, and another service denies."""
-    def leave_to_checker(sender):
+    """The sender is no member. Its restarted self commits, and another service denies. The broker
+    credits a response to whom it asked last, so the two are members in turn."""
+    sender, owner = Application(stage), Application(stage)
+
+    def switch(joining, leaving):
+        call(joining.at("broker-a"), Request.HEART_BEAT,
+             {"clientID": joining.client, "producerDataSet": [{"groupName": name}]})
+        call(leaving.at("broker-a"), Request.UNREGISTER_CLIENT, clientID=leaving.client,
+             producerGroup=name)
+
+    def answer(producer, half, commit):
+        connection, position = producer.at("broker-a"), str(half["commitLogOffset"])
+
+        def asked():
+            call(connection, Request.RAFTMQ_TXN_SETTLE, position=position, action="recheck")
+            return any(check.fields["commitLogOffset"] == position for check in connection.unasked)
+
+        wait_for("a check", asked, 60)
+        connection.unasked.clear()
+        end(connection, half, commit, check=True)
+
+    def transact(other):
+        if other.group == name:
+            switch(other, owner)
         broker = sender.at("broker-a")
         half = send_half(broker, name, f"K{next(KEYS)}", PGROUP=name) | {"producerGroup": name}
         broker.oneway(Request.END_TRANSACTION, broker.sign({
             key: str(value) for key, value in (half | {"commitOrRollback": 0}).items()}))
+        if other.group == name:
+            answer(other, half, commit=False)
+        switch(owner, other)
+        answer(owner, half, commit=True)
 
-    denied = set()
-    orders = Producer(stage, name, "orders", lambda it: respond(it, denied, commits=False))
-    owner = Producer(stage, name, "payments", lambda it: respond(it, denied, commits=True))
-    Application(stage, leave_to_checker)
+    owner.client = "payments"
+    orders = Producer(stage, name, "orders", transact)
     yield [orders]
     redeploy(orders, group="orders")
-    redeploy(owner, action=commit_all)
 
 
 @mistake("producers-offline")
