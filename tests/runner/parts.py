@@ -78,8 +78,11 @@ class Parts:
         self.workshop.build(self.preset)
         again = self.tier == Tier.CI and not self.whole
         jobs = self.workshop.ctest_jobs(self.preset, *(["-LE", "source"] if again else []))
-        jobs += [] if again else self.cases(
-            [name for name in modules("runner", "tidy") if name != "tidy/test_checks"])
+        if again:
+            jobs = [job for job in jobs if job.name not in tiers.SANITIZED_ONLY_IN_LONG]
+        else:
+            jobs += self.cases(
+                [name for name in modules("runner", "tidy") if name != "tidy/test_checks"])
         return sorted(jobs, key=lambda job: job.name.startswith(("unit/", "fuzz/")))
 
     def seeds(self, name):

@@ -34,6 +34,10 @@ SANITIZED_IN_CI = {f"integration/{name}" for name in (
     "tooling/test_crashes", "topics/test_lmq",
     "transactions/test_twins", "upgrade/test_upgrade_last_release")}
 
+# These take a third of the sanitized unit tests' time. The quick tier runs them without sanitizers.
+SANITIZED_ONLY_IN_LONG = {"unit/broker/machine/released_logs", "unit/broker/core/work",
+                          "sim/replica", "sim/replica_changes"}
+
 
 def is_plain_in_ci(case):
     return (case.module.startswith("integration/") and case.module not in SANITIZED_IN_CI
