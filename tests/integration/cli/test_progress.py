@@ -31,9 +31,9 @@ def silent():
 
 
 @contextlib.contextmanager
-def start(*words, stdin=None, output=subprocess.PIPE):
+def start(*words, stdin=None, output=subprocess.PIPE, errors=None):
     with subprocess.Popen([CLI, *words], text=True, stdin=stdin, stdout=output,
-                          stderr=output) as command:
+                          stderr=errors or output) as command:
         try:
             yield command
         finally:
@@ -72,15 +72,15 @@ def test_the_report_does_not_depend_on_the_reader_of_the_output(start_cluster, r
     reads, writes = os.pipe()
     if reader == "stuck":
         os.write(writes, bytes(fcntl.fcntl(writes, fcntl.F_GETPIPE_SZ)))
-    with subprocess.Popen([CLI, "message", "send", "Orders", "--lines", "-n", cluster.namesrv],
-                          stdin=subprocess.PIPE, stdout=writes, stderr=subprocess.PIPE) as send:
+    with start("message", "send", "Orders", "--lines", "-n", cluster.namesrv,
+               stdin=subprocess.PIPE, output=writes, errors=subprocess.PIPE) as send:
         os.write(send.stdin.fileno(), b"first\nsecond\n")
         wait_for("the messages", lambda: "second" in cluster.cli("message", "tail", "Orders"))
         if reader == "gone":
             os.close(reads)
         send.send_signal(signal.SIGINT)
         assert send.wait(60) == -signal.SIGINT
-        assert send.stderr.read().startswith(b"raftmq: interrupted; sent up to line")
+        assert send.stderr.read().startswith("raftmq: interrupted; sent up to line")
     os.close(writes)
     if reader == "stuck":
         os.close(reads)

@@ -20,6 +20,11 @@ def descendants(pid):
     return found
 
 
+def pytest_configure():
+    """A shell's background job ignores SIGINT, and so would the programs that tests interrupt."""
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+
+
 @pytest.fixture(scope="module", autouse=True)
 def _isolated_module():
     """A server that a failed set-up has left behind would hold the next module's ports."""
