@@ -322,6 +322,7 @@ int main(void)
         TEST(a_group_that_joins_a_route_is_met_at_once),
         TEST(a_group_that_failed_its_first_probe_is_met_at_once),
         TEST(a_commit_outlives_its_topic),
+        FROM_LEVEL_2(a_commit_outlives_its_topic),
         TEST(the_claimants_clock_hides_no_commit),
         TEST(a_commit_outlives_retention),
         FROM_LEVEL_2(a_lost_commit_leaves_the_claim_to_an_operator),
