@@ -139,6 +139,23 @@ static void a_rejected_repeat_is_an_unknown_outcome(void **state)
     assert_int_equal(stored(), 1);
 }
 
+static void a_rejected_repeat_keeps_the_doubt_of_its_first_leader(void **state)
+{
+    (void)state;
+    send_order(NULL);
+    harness_exchange(harness);
+    harness_turn(harness);
+    struct broker *leader = &harness_leader(harness)->broker;
+    struct harness_entry *entry = &harness->entries[harness->committed];
+    broker_drop(leader, entry->proposal, STATUS_UNKNOWN_OUTCOME);
+    entry->proposer = NULL;
+    leader->disk_full = true;
+    harness_commit(harness);
+    harness_advance(harness, 1000);
+    expect(STATUS_UNKNOWN_OUTCOME, -1);
+    assert_int_equal(stored(), 1);
+}
+
 static void a_relayed_read_turns_to_the_next_leader(void **state)
 {
     (void)state;
@@ -166,18 +183,18 @@ static void a_repeat_passes_the_quota_that_its_first_attempt_filled(void **state
     }
 }
 
-#define UPGRADED(test) cmocka_unit_test_setup_teardown(test, setup_upgraded, teardown)
-#define AT_LEVEL_4(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
+#define TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        AT_LEVEL_4(batches_that_were_not_logged_are_stored_in_order),
-        AT_LEVEL_4(a_batch_that_was_logged_is_not_stored_again),
-        AT_LEVEL_4(a_client_and_its_follower_may_both_repeat),
-        AT_LEVEL_4(a_relayed_read_turns_to_the_next_leader),
-        AT_LEVEL_4(a_repeat_passes_the_quota_that_its_first_attempt_filled),
-        AT_LEVEL_4(a_rejected_repeat_is_an_unknown_outcome),
+        TEST(batches_that_were_not_logged_are_stored_in_order),
+        TEST(a_batch_that_was_logged_is_not_stored_again),
+        TEST(a_client_and_its_follower_may_both_repeat),
+        TEST(a_relayed_read_turns_to_the_next_leader),
+        TEST(a_repeat_passes_the_quota_that_its_first_attempt_filled),
+        TEST(a_rejected_repeat_is_an_unknown_outcome),
+        TEST(a_rejected_repeat_keeps_the_doubt_of_its_first_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
