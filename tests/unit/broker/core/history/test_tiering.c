@@ -49,6 +49,20 @@ static void a_trim_waits_for_the_pack_and_for_the_backup(void **state)
     assert_string_equal(scene_read_all(), "one");
 }
 
+static void the_size_deletes_nothing_while_the_archive_is_read_only(void **state)
+{
+    (void)state;
+    scene.leader->ports.archive.read_only = true;
+    scene_send("T", "", "old");
+    scene_grow(4);
+    assert_int_equal(scene_cut_segment(), 0);
+    scene.leader->ports.archive.read_only = false;
+    scene_archive(LINEAGE);
+    scene_grow(2);
+    assert_true(scene_cut_segment() > 0);
+    assert_string_equal(scene_read_all(), "old");
+}
+
 static void the_local_age_trims_and_the_total_age_deletes(void **state)
 {
     (void)state;
@@ -465,6 +479,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_with_archive, scene_close)
     const struct CMUnitTest tests[] = {
         TEST(a_trim_waits_for_the_pack_and_for_the_backup),
+        TEST(the_size_deletes_nothing_while_the_archive_is_read_only),
         TEST(the_local_age_trims_and_the_total_age_deletes),
         TEST(a_backup_that_stands_still_keeps_the_packs_that_it_needs),
         TEST(without_a_local_limit_only_full_disks_send_history_to_the_archive),
