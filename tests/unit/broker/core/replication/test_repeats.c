@@ -2,6 +2,7 @@
 #include "common/remoting/codes.h"
 #include "common/remoting/response_status.h"
 #include "common/remoting/send_header.h"
+#include "tests/support/broker_expect.h"
 #include "tests/support/broker_harness.h"
 #include "tests/support/test.h"
 
@@ -108,6 +109,31 @@ static void batches_that_were_not_logged_are_stored_in_order(void **state)
     assert_int_equal(stored(), 3);
 }
 
+static void batches_that_a_leader_rejected_are_stored_in_order(void **state)
+{
+    (void)state;
+    struct command batches[2];
+    struct command response;
+    send_order(NULL);
+    harness_commit(harness);
+    expect(STATUS_OK, 0);
+    for (int32_t i = 0; i < 2; i++) {
+        send_message(client, 10 + i, "Orders", "", slice_text("order"));
+        harness_turn(harness);
+        assert_true(harness_receive(follower->to_leader, &batches[i]));
+    }
+    for (int32_t i = 0; i < 2; i++) {
+        command_init_response(&response, &batches[i], 0);
+        response_set_status(&response, STATUS_NOT_LEADER, NO_BODY);
+        broker_on_leader_command(&follower->broker, follower->broker.leader_connection, &response);
+    }
+    harness_advance(harness, 2000);
+    for (int32_t i = 0; i < 2; i++) {
+        response = expect_answer(client, 10 + i, RESPONSE_SUCCESS);
+        assert_int_equal(expect_field(&response, "queueOffset"), 1 + i);
+    }
+}
+
 static void a_batch_that_was_logged_is_not_stored_again(void **state)
 {
     (void)state;
@@ -189,6 +215,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(batches_that_were_not_logged_are_stored_in_order),
+        TEST(batches_that_a_leader_rejected_are_stored_in_order),
         TEST(a_batch_that_was_logged_is_not_stored_again),
         TEST(a_client_and_its_follower_may_both_repeat),
         TEST(a_relayed_read_turns_to_the_next_leader),
