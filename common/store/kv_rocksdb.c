@@ -58,6 +58,7 @@ struct rocks {
     size_t buffer_size; /* Of a memtable, which RocksDB flushes by itself when it is full. */
     uint64_t errors;    /* Of RocksDB's background jobs, when no flush was last outstanding. */
     unsigned baseless_failures; /* Writes in a row that it rejected for space that is there. */
+    bool has_failed;            /* A write or a flush, since the store was opened. */
     rocksdb_env_t *env;
     rocksdb_options_t *options;
     rocksdb_block_based_table_options_t *table;
@@ -318,6 +319,7 @@ static enum status write_status_of(struct rocks *rocks, char *error)
 {
     const off_t enough = (off_t)WRITE_BUFFER_SIZE * WRITE_BUFFERS;
     bool quota = error != NULL && strstr(error, "Disk quota exceeded") != NULL;
+    rocks->has_failed |= error != NULL;
     enum status status = status_of(error);
     if (quota) {
         return try_space(rocks, enough) == 0 ? STATUS_STALE : status;
@@ -348,6 +350,28 @@ static uint64_t unflushed_size(const struct rocks *rocks)
     return sum_of_families(rocks, "rocksdb.cur-size-all-mem-tables");
 }
 
+static uint64_t background_errors(const struct rocks *rocks)
+{
+    uint64_t errors = 0;
+    (void)rocksdb_property_int(rocks->db, "rocksdb.background-errors", &errors);
+    return errors;
+}
+
+static bool is_flushing(const struct rocks *rocks)
+{
+    return sum_of_families(rocks, "rocksdb.num-immutable-mem-table") > 0;
+}
+
+/* Only a write tells the error without beginning a flush of a store that has one. */
+static char *current_failure(const struct rocks *rocks)
+{
+    char *failure = NULL;
+    rocksdb_writebatch_t *nothing = rocksdb_writebatch_create();
+    rocksdb_write(rocks->db, rocks->write, nothing, &failure);
+    rocksdb_writebatch_destroy(nothing);
+    return failure;
+}
+
 /* A flush that fits may still lose its space. The store then gets stuck if another flush comes
  * before its recovery. So where space is short, this waits for the outstanding flush, and returns
  * its error. Call it before anything that can begin one. */
@@ -357,11 +381,10 @@ static enum status await_flush(struct rocks *rocks)
         return STATUS_OK;
     }
     for (unsigned polls = 0; polls < FLUSH_POLLS_MAX; polls++) {
-        uint64_t errors = 0;
+        uint64_t errors = background_errors(rocks);
         uint64_t running = 0;
-        (void)rocksdb_property_int(rocks->db, "rocksdb.background-errors", &errors);
         (void)rocksdb_property_int(rocks->db, "rocksdb.num-running-flushes", &running);
-        if (sum_of_families(rocks, "rocksdb.num-immutable-mem-table") == 0) {
+        if (!is_flushing(rocks)) {
             rocks->errors = errors;
             return STATUS_OK;
         }
@@ -372,12 +395,17 @@ static enum status await_flush(struct rocks *rocks)
         }
         usleep(FLUSH_POLL_US);
     }
-    // Only a write tells the error without beginning a flush of a store that has one.
-    char *failure = NULL;
-    rocksdb_writebatch_t *nothing = rocksdb_writebatch_create();
-    rocksdb_write(rocks->db, rocks->write, nothing, &failure);
-    rocksdb_writebatch_destroy(nothing);
-    return write_status_of(rocks, failure);
+    return write_status_of(rocks, current_failure(rocks));
+}
+
+/* Before version 8.9, a store that has recovered from a full disk still counts as stopped until it
+ * is closed. Its flushes then report success as soon as they have begun. */
+static void finish_flush(const struct rocks *rocks, char **failure)
+{
+    while (*failure == NULL && is_flushing(rocks)) {
+        usleep(FLUSH_POLL_US);
+        *failure = current_failure(rocks);
+    }
 }
 
 /* A change of options writes to the manifest, which must not be the first to find the disk full. */
@@ -397,6 +425,11 @@ static enum status prepare_for(struct rocks *rocks, const struct kv_batch *batch
         if (change.type == KV_PUT && is_once_key(change.key)) {
             if (lacks_space_to_open(rocks)) {
                 return STATUS_DISK_FULL;
+            }
+            // After a recovery, RocksDB before 8.9 gives an ingested table the invalid number 0.
+            if (rocks->has_failed || background_errors(rocks) > 0) {
+                failure = current_failure(rocks);
+                return failure == NULL ? STATUS_STALE : write_status_of(rocks, failure);
             }
             once_prepare(&rocks->once, rocks->path, &failure);
         }
@@ -492,8 +525,10 @@ static enum status rocks_flush(struct kv *kv)
         return STATUS_DISK_FULL;
     }
     once_flush(&rocks->once, rocks->flush, &failure);
+    finish_flush(rocks, &failure);
     if (failure == NULL) {
         rocksdb_flush(rocks->db, rocks->flush, &failure);
+        finish_flush(rocks, &failure);
     }
     if (failure == NULL) {
         once_reclaim(&rocks->once, &failure);

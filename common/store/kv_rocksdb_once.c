@@ -63,6 +63,15 @@ static bool family_exists(const rocksdb_options_t *base, const char *path)
     return count > 1;
 }
 
+static bool has_span(const struct once_family *once)
+{
+    char *files = rocksdb_property_value_cf(once->db, once->handle, "rocksdb.num-files-at-level2");
+    ASSERT(files != NULL);
+    bool has = strcmp(files, "0") != 0;
+    free(files);
+    return has;
+}
+
 rocksdb_t *once_open(struct once_family *once, const rocksdb_options_t *base, const char *path,
                      bool read_only, char **failure)
 {
@@ -81,17 +90,9 @@ rocksdb_t *once_open(struct once_family *once, const rocksdb_options_t *base, co
     if (once->db != NULL) {
         rocksdb_column_family_handle_destroy(handles[0]);
         once->handle = handles[1];
+        once->ready = once->handle != NULL && has_span(once);
     }
     return once->db;
-}
-
-static bool has_span(const struct once_family *once)
-{
-    char *files = rocksdb_property_value_cf(once->db, once->handle, "rocksdb.num-files-at-level2");
-    ASSERT(files != NULL);
-    bool has = strcmp(files, "0") != 0;
-    free(files);
-    return has;
 }
 
 static void span_write(const struct once_family *once, const char *file, char **failure)

@@ -142,6 +142,7 @@ class Pages(unittest.TestCase):
 
             wait_for("sends to be rejected", lambda: send() and cluster.field(1, "diskFull"))
             disk.store_error = 0
+            wait_for("pages", lambda: has_pages(cluster, 1))  # The store may reopen for them.
             wait_for("sends to work again", lambda: send() == 0)
             send_batch(cluster, batches_before + 1)
             cluster.restart()
