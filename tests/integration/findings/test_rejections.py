@@ -30,10 +30,19 @@ FRAME = encode(Request.GET_BROKER_CLUSTER_INFO, {})
 SSL3_HELLO = bytes.fromhex("160300002d010000290300") + bytes(32) + bytes.fromhex("00000200040100")
 
 
+# What is not repeated is a finding for one delay, which must outlast a run of doctor.
+happens_once = pytest.mark.parametrize("delay", [60])
+
+
 @pytest.fixture
-def cluster():
+def delay():
+    return DELAY
+
+
+@pytest.fixture
+def cluster(delay):
     with Cluster(secured=True, grpc=True, http=True, conf="", settings={
-            "findingDelayMs": 1000 * DELAY, "transactionCheckInterval": 300,
+            "findingDelayMs": 1000 * delay, "transactionCheckInterval": 300,
             "transactionCheckMax": 10000, "leaderBalanceDelayMs": 0}) as started:
         started.wait_ready()
         started.create_topic("T", 1)
@@ -204,6 +213,7 @@ def test_a_grant_for_other_addresses_is_not_widened_to_all(cluster):
         wait_for("the right", lambda: application.try_send("T").code == 0)
 
 
+@happens_once
 def test_a_special_finding_has_what_the_server_knew(cluster):
     with cluster.connect("broker-a") as broker:
         for _ in range(2):
@@ -219,6 +229,7 @@ def test_a_special_finding_has_what_the_server_knew(cluster):
     assert found["filter-invalid"]["subject"] == "picky"
 
 
+@happens_once
 def test_a_finding_and_the_list_read_one_count(cluster):
     limit = int(json.loads(cluster.cli("config", "get", "maxMessageSize", "-ojson"))[0]["value"])
     with cluster.connect("broker-a") as broker:

@@ -42,7 +42,8 @@ def send(connection):
 
 @pytest.fixture
 def cluster():
-    made = Cluster(secured=True, grpc=True, settings={"trustedProxies": "10.9.0.1; 127.0.0.0/31"})
+    made = Cluster(secured=True, grpc=True,
+                   settings={"trustedProxies": "127.0.0.3; 127.0.0.0/31"})
     made.nameserver_settings["trustedProxies"] = "127.0.0.1"
     with made:
         made.wait_ready()
@@ -92,7 +93,7 @@ def test_a_listed_proxys_check_is_no_rejection(cluster):
     try:
         for address in addresses:
             host, port = address.split(":")
-            with socket.create_connection((host, int(port)), 10) as check:
+            with socket.create_connection((host, int(port)), 10, ("127.0.0.3", 0)) as check:
                 check.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
                 check.sendall(V2)
     finally:
@@ -103,7 +104,9 @@ def test_a_listed_proxys_check_is_no_rejection(cluster):
 
     def counts():
         rows = json.loads(cluster.cli("rejection", "list", "-ojson"))
-        found = [(row["count"], len(row["clients"])) for row in rows if row["request"] == "CONNECT"]
+        # The CLI, on 127.0.0.1, may exit in the middle of a handshake that it no longer needs.
+        found = [(row["count"], len(row["clients"])) for row in rows if row["request"] == "CONNECT"
+                 and {client.split(":")[0] for client in row["clients"]} != {"127.0.0.1"}]
         return len(found) >= 2 and found
 
     assert wait_for("the unlisted peer's rows", counts) == [(1, 1)] * 2
