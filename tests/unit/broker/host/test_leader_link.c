@@ -5,6 +5,7 @@
 #include "broker/host/links/leader_link.h"
 #include "common/remoting/codes.h"
 #include "common/remoting/extension.h"
+#include "common/remoting/response_status.h"
 #include "tests/support/broker_harness.h"
 #include "tests/support/loop_peer.h"
 
@@ -13,6 +14,7 @@ enum { LEADERS = 2, TURNS_MAX = 100000 };
 struct leader {
     struct loop_peer peer;
     unsigned batches;
+    unsigned relayed;
     unsigned refusals; /* So many hellos it refuses; others it does not answer. */
 };
 
@@ -43,6 +45,7 @@ static void on_command(struct loop_peer *peer, struct conn *conn, const struct c
 {
     struct leader *leader = peer->context;
     leader->batches += command->code == REQUEST_RAFTMQ_PROPOSE;
+    leader->relayed += command->code == REQUEST_GET_MAX_OFFSET;
     if (command->code == REQUEST_RAFTMQ_FORWARD_HELLO && leader->refusals > 0) {
         leader->refusals--;
         loop_peer_answer(conn, command, RESPONSE_SYSTEM_ERROR, slice_of(NULL, 0));
@@ -117,6 +120,24 @@ static void lead(uint64_t id, uint64_t term)
     turn_often();
 }
 
+static void a_relayed_request_goes_to_one_leader_only_however_many_follow(void **state)
+{
+    (void)state;
+    struct command response;
+    lead(1, 1);
+    harness_send(stage.client, REQUEST_GET_MAX_OFFSET, 1, 0, slice_of(NULL, 0), "topic", "T",
+                 "queueId", "0", NULL);
+    turn_often();
+    assert_int_equal(stage.leaders[0].relayed, 1);
+    lead(2, 2); // The first may still respond.
+    assert_false(harness_receive(stage.client, &response));
+    assert_int_equal(stage.leaders[1].relayed, 0);
+    lead(1, 3); // Only one former leader is remembered.
+    assert_true(harness_receive(stage.client, &response));
+    assert_int_equal(response_status(&response), STATUS_UNKNOWN_OUTCOME);
+    assert_int_equal(stage.leaders[0].relayed + stage.leaders[1].relayed, 1);
+}
+
 /* A leader that has just restarted may not have heard of us yet. */
 static void a_hello_that_is_refused_is_said_again(void **state)
 {
@@ -176,6 +197,8 @@ static void a_leader_that_is_back_and_missed_the_end_of_a_client_gets_a_new_conn
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_relayed_request_goes_to_one_leader_only_however_many_follow, stage_open, stage_close),
         cmocka_unit_test_setup_teardown(
             a_leader_that_is_back_and_missed_the_end_of_a_client_gets_a_new_connection, stage_open,
             stage_close),
