@@ -132,6 +132,13 @@ static enum status take_row(struct kv_batch *batch, struct slice bytes, size_t *
     return STATUS_OK;
 }
 
+/* A copy begins again instead of reopening its store. To a fetch, STATUS_STALE would mean that the
+ * source has trimmed its log. */
+static enum status copy_status(enum status of_store)
+{
+    return of_store == STATUS_STALE ? STATUS_DISK_FULL : of_store;
+}
+
 static enum status sink_put(void *context, struct slice piece)
 {
     struct store_sink *sink = context;
@@ -146,7 +153,7 @@ static enum status sink_put(void *context, struct slice piece)
     } while (status == STATUS_OK && size > 0);
     buf_consume(&sink->partial, at);
     if (status == STATUS_OK) {
-        status = kv_write(sink->kv, batch);
+        status = copy_status(kv_write(sink->kv, batch));
     }
     kv_batch_free(batch);
     return status;
@@ -155,7 +162,8 @@ static enum status sink_put(void *context, struct slice piece)
 static enum status sink_end(void *context)
 {
     struct store_sink *sink = context;
-    enum status status = sink->partial.size == 0 ? kv_flush(sink->kv) : STATUS_MALFORMED;
+    enum status status =
+        sink->partial.size == 0 ? copy_status(kv_flush(sink->kv)) : STATUS_MALFORMED;
     store_sink_close(sink);
     return status;
 }

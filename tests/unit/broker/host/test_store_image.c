@@ -7,7 +7,29 @@
 #include "broker/host/storage/tree.h"
 #include "tests/support/temp_directory.h"
 
+#include <errno.h>
+#include <stdatomic.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
 enum { CACHE_SIZE = 1024 * 1024, PIECE_MAX = 4096 };
+
+static atomic_bool next_table_exceeds_quota;
+
+/* RocksDB calls this instead of the C library's. */
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
+__attribute__((visibility("default"))) ssize_t write(int fd, const void *data, size_t size)
+{
+    char descriptor[32];
+    char target[TEMP_PATH_MAX + 32] = "";
+    snprintf(descriptor, sizeof descriptor, "/proc/self/fd/%d", fd);
+    if (readlink(descriptor, target, sizeof target - 1) > 0 && strstr(target, ".sst") != NULL &&
+        atomic_exchange(&next_table_exceeds_quota, false)) {
+        errno = EDQUOT;
+        return -1;
+    }
+    return syscall(SYS_write, fd, data, size);
+}
 
 struct scene {
     struct driver driver;
@@ -165,6 +187,17 @@ static void rows_that_cannot_be_are_refused(void **state)
     }
 }
 
+/* STATUS_STALE would say that the source has trimmed its log, and cost the replica its own. */
+static void a_copy_that_has_lacked_space_says_so_also_when_there_is_space_again(void **state)
+{
+    struct scene *scene = *state;
+    driver_checkpoint(&scene->driver, true);
+    uint64_t applied = 0;
+    void *image = scene->source.open(scene->source.context, &applied);
+    next_table_exceeds_quota = true;
+    assert_int_equal(carry(scene, image, PIECE_MAX, 0), STATUS_DISK_FULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -175,6 +208,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_copy_that_ends_within_a_row_is_refused, open_scene,
                                         close_scene),
         cmocka_unit_test_setup_teardown(rows_that_cannot_be_are_refused, open_scene, close_scene),
+        cmocka_unit_test_setup_teardown(
+            a_copy_that_has_lacked_space_says_so_also_when_there_is_space_again, open_scene,
+            close_scene),
     };
     return cmocka_run_group_tests_name("store_image", tests, NULL, NULL);
 }
