@@ -399,12 +399,13 @@ static enum status await_flush(struct rocks *rocks)
 }
 
 /* Before version 8.9, a store that has recovered from a full disk still counts as stopped until it
- * is closed. Its flushes then report success as soon as they have begun. */
-static void finish_flush(const struct rocks *rocks, char **failure)
+ * is closed. Its flushes then report success as soon as they have begun. Asking for the error can
+ * begin a second flush, so this asks only if there are more than `errors_before`. */
+static void finish_flush(const struct rocks *rocks, uint64_t errors_before, char **failure)
 {
     while (*failure == NULL && is_flushing(rocks)) {
         usleep(FLUSH_POLL_US);
-        *failure = current_failure(rocks);
+        *failure = background_errors(rocks) == errors_before ? NULL : current_failure(rocks);
     }
 }
 
@@ -414,6 +415,29 @@ static bool may_change_options(const struct rocks *rocks)
     return !lacks_space_for(rocks, WRITE_BUFFER_SIZE);
 }
 
+/* After a recovery, RocksDB before 8.9 gives an ingested table the invalid number 0. So a store
+ * that has had an error must be reopened first. */
+static enum status prepare_once(struct rocks *rocks)
+{
+    char *failure = NULL;
+    if (lacks_space_to_open(rocks)) {
+        return STATUS_DISK_FULL;
+    }
+    if (!rocks->has_failed) {
+        finish_flush(rocks, 0, &failure); // One that is running may still fail.
+    }
+    if (failure == NULL && (rocks->has_failed || background_errors(rocks) > 0)) {
+        failure = current_failure(rocks);
+        if (failure == NULL) {
+            return STATUS_STALE;
+        }
+    }
+    if (failure == NULL) {
+        once_prepare(&rocks->once, rocks->path, &failure);
+    }
+    return failure == NULL ? STATUS_OK : write_status_of(rocks, failure);
+}
+
 /* Creates the family of write-once rows if the batch has the first of them, and turns on blob files
  * if it has bulk rows. */
 static enum status prepare_for(struct rocks *rocks, const struct kv_batch *batch)
@@ -421,24 +445,18 @@ static enum status prepare_for(struct rocks *rocks, const struct kv_batch *batch
     size_t at = 0;
     struct kv_change change;
     char *failure = NULL;
-    while (!rocks->once.ready && failure == NULL && kv_batch_next(batch, &at, &change)) {
-        if (change.type == KV_PUT && is_once_key(change.key)) {
-            if (lacks_space_to_open(rocks)) {
-                return STATUS_DISK_FULL;
-            }
-            // After a recovery, RocksDB before 8.9 gives an ingested table the invalid number 0.
-            if (rocks->has_failed || background_errors(rocks) > 0) {
-                failure = current_failure(rocks);
-                return failure == NULL ? STATUS_STALE : write_status_of(rocks, failure);
-            }
-            once_prepare(&rocks->once, rocks->path, &failure);
+    while (!rocks->once.ready && kv_batch_next(batch, &at, &change)) {
+        enum status status =
+            change.type == KV_PUT && is_once_key(change.key) ? prepare_once(rocks) : STATUS_OK;
+        if (status != STATUS_OK) {
+            return status;
         }
     }
     bulk_note(&rocks->bulk, rocks->db, rocks->kv.bulk_prefix, batch);
     if (rocks->kv.reclaim == KV_RECLAIM_NONE) {
         rocks->kv.reclaim = bulk_reclaim_state(&rocks->bulk);
     }
-    if (failure == NULL && may_change_options(rocks)) {
+    if (may_change_options(rocks)) {
         bulk_before_write(&rocks->bulk, rocks->db, &failure);
     }
     return failure == NULL ? STATUS_OK : write_status_of(rocks, failure);
@@ -524,11 +542,12 @@ static enum status rocks_flush(struct kv *kv)
     if (lacks_space_for(rocks, unflushed_size(rocks))) {
         return STATUS_DISK_FULL;
     }
+    uint64_t errors = background_errors(rocks);
     once_flush(&rocks->once, rocks->flush, &failure);
-    finish_flush(rocks, &failure);
+    finish_flush(rocks, errors, &failure);
     if (failure == NULL) {
         rocksdb_flush(rocks->db, rocks->flush, &failure);
-        finish_flush(rocks, &failure);
+        finish_flush(rocks, errors, &failure);
     }
     if (failure == NULL) {
         once_reclaim(&rocks->once, &failure);

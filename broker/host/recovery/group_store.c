@@ -130,7 +130,7 @@ void group_look_at_store(struct group_host *host, uint64_t now)
                       RECOVERY_NONE); // The others were removed while it waited for them.
     }
     if (host->recovery == RECOVERY_NONE && checkpointer_needs_reopen(&host->checkpointer)) {
-        log_info(&host->log, "the store has free space again and is reopened", "%s", "");
+        log_info(&host->log, "reopening the store, which has lacked space", "%s", "");
         recovery_escalate(&host->recovery, RECOVERY_REOPEN);
     }
     if (!kv_damaged(host->kv) || host->recovery != RECOVERY_NONE) {
