@@ -182,6 +182,25 @@ static void a_rejected_repeat_keeps_the_doubt_of_its_first_leader(void **state)
     assert_int_equal(stored(), 1);
 }
 
+/* A leader gives no serials, so nobody would recognize a repeat of what it forwards when deposed.
+ */
+static void a_batch_without_serials_is_not_forwarded_again(void **state)
+{
+    (void)state;
+    struct broker *broker = &follower->broker;
+    struct replica_state deposed = broker->state;
+    deposed.term++;
+    broker->state.role = REPLICA_LEADER;
+    send_message(client, 1, "Orders", "", slice_text("order"));
+    broker_on_state(broker, &deposed);
+    broker_turn_end(broker);
+    struct command batch;
+    assert_true(harness_receive(follower->to_leader, &batch));
+    assert_int_equal(batch.code, REQUEST_RAFTMQ_PROPOSE);
+    broker_on_leader_lost(broker, broker->leader_connection, STATUS_CONNECTION_LOST);
+    expect(STATUS_UNKNOWN_OUTCOME, -1);
+}
+
 static void a_relayed_read_turns_to_the_next_leader(void **state)
 {
     (void)state;
@@ -218,6 +237,7 @@ int main(void)
         TEST(batches_that_a_leader_rejected_are_stored_in_order),
         TEST(a_batch_that_was_logged_is_not_stored_again),
         TEST(a_client_and_its_follower_may_both_repeat),
+        TEST(a_batch_without_serials_is_not_forwarded_again),
         TEST(a_relayed_read_turns_to_the_next_leader),
         TEST(a_repeat_passes_the_quota_that_its_first_attempt_filled),
         TEST(a_rejected_repeat_is_an_unknown_outcome),
