@@ -144,7 +144,8 @@ static void fill_and_free(struct kv *kv)
     next_table_fails = true;
     (void)kv_flush(kv); // The recovery may be quicker than the report.
     assert_false(next_table_fails);
-    while (put(kv, slice_text("after")) == STATUS_DISK_FULL) {
+    for (int tries = 0; put(kv, slice_text("after")) != STATUS_OK; tries++) {
+        assert_true(tries < 150);
         usleep(200'000);
     }
 }
